@@ -22,6 +22,7 @@ MON_KEYRING = "priv/ceph.mon.keyring"
 BOOTSTRAP_KEYRING = "priv/ceph.client.bootstrap-osd.keyring"
 CRASH_KEYRING = "ceph/ceph.client.crash.keyring"
 STORAGE_KEYS = "priv/ceph-storage-keys.json"
+LOCATION_HOOK = "etc/ceph/quire-crush-location"  # on each host
 KEYRINGS = {
     "mon.": MON_KEYRING,
     "client.admin": ADMIN_KEYRING,
@@ -149,9 +150,11 @@ def without_monitor(conf: str, name: str, address: str) -> str:
     return ceph_conf.with_value(conf, "global", "mon_host", hosts)
 
 
-def for_host(conf: str, node: str) -> str:
-    """A host's copy. Ceph would name the CRUSH bucket after the host name, which need not be the node's name."""
+def for_host(conf: str) -> str:
+    """A host's copy. Ceph would name the CRUSH bucket after the host name, which need not be the node's name.
+
+    Unlike `crush_location` in this file, a hook yields to that setting in the configuration database."""
     parsed = ceph_conf.parse(conf)
     if any(key.startswith("crush_location") for name in ("global", "osd") for key in parsed.get(name, {})):
         return conf.removesuffix("\n") + "\n"
-    return ceph_conf.with_value(conf, "osd", "crush_location", f'"root=default host={node}"')
+    return with_settings(conf, "osd", {"crush_location_hook": f"/{LOCATION_HOOK}", "crush_location_hook_timeout": "60"})

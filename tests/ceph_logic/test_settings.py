@@ -69,9 +69,9 @@ def test_a_damaged_or_outdated_record_keeps_the_safeguards():
 
 
 def test_a_host_gets_a_crush_location_unless_it_has_one():
-    assert ceph_conf.parse(config.for_host("", "beta"))["osd"] == {"crush_location": "root=default host=beta"}
+    assert ceph_conf.parse(config.for_host(""))["osd"]["crush_location_hook"] == f"/{config.LOCATION_HOOK}"
     for conf in ("[global]\ncrush_location_hook = /x\n", "[osd]\ncrush location = rack=1\n"):
-        assert config.for_host(conf, "beta") == conf
+        assert config.for_host(conf) == conf
     assert "mon_host" not in config.without_monitor(config.with_monitor("", "a", "192.0.2.1"), "a", "192.0.2.1")
     ordered = [Daemon("mon", "z"), Daemon("mgr", "a"), Daemon("osd", "9"), Daemon("osd", "10"), Daemon("mds", "a")]
     assert placement.in_order(reversed(ordered)) == ordered

@@ -98,7 +98,7 @@ def monitor_starts(node, call):
     manager = keyring("mgr.alpha", **ALL)
     everything = keyring("mon.", mon="allow *") + manager + "".join(keyrings.values())
     assert "192.0.2.11/24" in call("addresses")
-    call("configure", conf=CONF, keyrings=keyrings)
+    call("configure", conf=CONF, keyrings=keyrings, bucket="alpha")
     call("create_monitor", name="alpha", fsid=FSID, members={"alpha": node.address}, keyring=everything)
     call("create_service", daemon=MGR, keyring=manager)
     call("start", daemon=MON)

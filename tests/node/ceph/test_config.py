@@ -51,12 +51,10 @@ def test_adding_and_removing_a_monitor_keeps_all_other_text(address):
 )
 @pytest.mark.slow
 def test_ceph_reads_an_edited_file_as_quire_does(tmp_path, conf):
-    (path := tmp_path / "ceph.conf").write_text(
-        text := config.for_host(config.with_monitor(conf, "b", "10.0.0.1"), "b")
-    )
+    (path := tmp_path / "ceph.conf").write_text(text := config.for_host(config.with_monitor(conf, "b", "10.0.0.1")))
     hosts = output("ceph-conf", "-c", path, "--lookup", "mon_host")
     assert hosts.endswith("10.0.0.1") and hosts == ceph_conf.parse(text)["global"]["mon_host"]
-    assert output("ceph-conf", "-c", path, "-s", "osd", "--lookup", "crush_location") == "root=default host=b"
+    assert output("ceph-conf", "-c", path, "-s", "osd", "--lookup", "crush_location_hook") == f"/{config.LOCATION_HOOK}"
 
 
 @needs_ceph

@@ -22,14 +22,14 @@ def files(tmp_path):
 async def test_another_clusters_configuration_is_kept(files, present):
     write(files.conf, present)
     with pytest.raises(Conflict, match="another Ceph cluster"):
-        await files.configure(CONF, {"client.admin": "key"})
+        await files.configure(CONF, {"client.admin": "key"}, "alpha")
     assert [each.read_text() for each in files.conf.parent.iterdir()] == [present]
 
 
 async def test_keys_are_private_and_an_earlier_key_survives_a_purge(files, tmp_path):
     write(tmp_path / KEYRINGS["client.admin"], "earlier")
     for _ in range(2):
-        await files.configure(CONF, dict.fromkeys(KEYRINGS, "key"))
+        await files.configure(CONF, dict.fromkeys(KEYRINGS, "key"), "alpha")
     assert {(tmp_path / each).stat().st_mode & 0o777 for each in KEYRINGS.values()} == {0o600}
     await files.purge(logs=True, crashes=True)
     assert [each.read_text() for each in files.conf.parent.iterdir()] == ["earlier"]

@@ -48,7 +48,7 @@ async def test_the_configuration_of_another_cluster_is_never_changed(tmp_path):
         assert (config.text(alpha.tree), await alpha.host.fsid()) == (OTHER, "")
 
         await alpha.store.propose([Remove(config.CONF)], "")
-        await beta.host.configure(OTHER, {})
+        await beta.host.configure(OTHER, {}, "beta")
         await alpha.configuration.init()
         with pytest.raises(Conflict, match="another Ceph cluster"):
             await beta.configuration.sync()

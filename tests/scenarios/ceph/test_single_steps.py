@@ -86,6 +86,19 @@ def test_a_daemon_that_is_killed_while_it_creates_an_osd_leaves_no_orphan(nodes)
     finish(*(post(each, "osd", dev=f"{DEVICES}/sdb") for each in (nodes[:2] if local() else nodes)))
 
 
+def test_an_osd_starts_in_the_bucket_of_its_node_unless_the_database_has_another_location(nodes):
+    beta = nodes[1]
+    osd = f"osd.{osd_of(beta)}"
+    for words, host in (
+        (("set", osd, "crush_location", "root=default host=fast"), "fast"),
+        (("rm", osd, "crush_location"), "beta"),
+    ):
+        assert beta.command("ceph", "config", *words).returncode == 0
+        finish(post(beta, "restart", service=osd))
+        assert ceph(beta, "osd", "find", osd)["crush_location"]["host"] == host
+    assert beta.command("ceph", "osd", "crush", "rm", "fast").returncode == 0
+
+
 def test_one_osd_of_three_can_be_stopped_and_destroyed(nodes):
     alpha, beta, gamma = nodes
     finish(post(alpha, "pool", name="vms", pg_num=8, pg_autoscale_mode="off"))
@@ -94,7 +107,7 @@ def test_one_osd_of_three_can_be_stopped_and_destroyed(nodes):
     finish(post(gamma, "stop", service=f"osd.{osd}"))
     with pytest.raises(Refused, match="Other OSDs are down"):
         post(beta, "stop", service="osd")
-    finish(delete(gamma, f"osd/{osd}?cleanup=1"))
+    assert gamma.task_end(delete(gamma, f"osd/{osd}?cleanup=1")[1], WAIT_S).startswith("WARNINGS")  # a copy is missing
     assert f"osd.{osd}" not in keys(alpha) and "gamma" not in str(ceph(alpha, "osd", "tree"))
 
 

@@ -85,7 +85,7 @@ class Configuration:
             safety.refuse(config.fault(conf, deployed))
             await self._check_unclaimed()
             intact = {name: text for name, text in keyrings.items() if ceph_conf.parse(text).get(name, {}).get("key")}
-            await self._host.configure(config.for_host(conf, self._node), intact)
+            await self._host.configure(config.for_host(conf), intact, self._node)
             if marked != deployed.fsid:
                 await asyncio.to_thread(self._marker.write_text, deployed.fsid)
 

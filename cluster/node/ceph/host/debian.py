@@ -45,9 +45,9 @@ class DebianCephHost:
     async def fsid(self) -> str:
         return await self._files.fsid()
 
-    async def configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
+    async def configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
         units.require_systemd()
-        await self._files.configure(conf, keyrings)
+        await self._files.configure(conf, keyrings, bucket)
 
     async def daemons(self) -> dict[Daemon, bool]:
         return await units.running(self._files.daemons())

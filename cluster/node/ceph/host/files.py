@@ -6,11 +6,13 @@ import asyncio
 import contextlib
 import os
 import pwd
+import shlex
 import shutil
 import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
+from cluster.ceph.config import LOCATION_HOOK
 from cluster.ceph.maps import RESTART_ORDER, Daemon
 from cluster.errors import Conflict
 from cluster.formats import ceph_conf
@@ -46,8 +48,8 @@ class CephFiles:
         # The file may be a link into /etc/pve, which this event loop serves.
         return _fsid_in(await asyncio.to_thread(text_of, self.conf))
 
-    async def configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
-        await asyncio.to_thread(self._configure, conf, keyrings)
+    async def configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
+        await asyncio.to_thread(self._configure, conf, keyrings, bucket)
 
     async def create_monitor(self, name: str, fsid: str, members: Mapping[str, str], keyring: str) -> None:
         """The data gets its final name only when it is complete."""
@@ -85,7 +87,7 @@ class CephFiles:
         await asyncio.to_thread(_delete, old)
 
     async def purge(self, *, logs: bool, crashes: bool) -> None:
-        paths = [self._root / each for each in KEYRINGS.values()]
+        paths = [self._root / each for each in (*KEYRINGS.values(), LOCATION_HOOK)]
         if logs:
             paths += self._root.glob("var/log/ceph/*.log*")
         if crashes:
@@ -93,9 +95,11 @@ class CephFiles:
         for path in (*paths, self.conf):
             await asyncio.to_thread(_delete, path)
 
-    def _configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
+    def _configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
         if _fsid_in(present := text_of(self.conf)) != _fsid_in(conf):
             self._take_over(present)
+        location = shlex.quote(f"root=default host={bucket}")
+        write(self._root / LOCATION_HOOK, f"#!/bin/sh\necho {location}\n", 0o755)  # first, because ceph.conf names it
         write(self.conf, conf)
         for name, keyring in keyrings.items():
             path = self._root / KEYRINGS[name]

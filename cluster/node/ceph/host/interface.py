@@ -26,9 +26,10 @@ class CephHost(Protocol):
     async def fsid(self) -> str:
         """Of the cluster that this host is configured for, if any."""
 
-    async def configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
+    async def configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
         """Writes ceph.conf and the given keyrings: of client.admin, client.bootstrap-osd and client.crash.
 
+        `bucket` is the CRUSH host for its OSDs, unless Ceph's configuration has another location.
         Raises Conflict if the host is configured for another cluster."""
 
     async def daemons(self) -> dict[Daemon, bool]:

@@ -44,8 +44,8 @@ class NamespaceCephHost(LoopOsds):
     async def fsid(self) -> str:
         return await self._files.fsid()
 
-    async def configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
-        await self._files.configure(conf, keyrings)
+    async def configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
+        await self._files.configure(conf, keyrings, bucket)
 
     async def daemons(self) -> dict[Daemon, bool]:
         return {each: processes.is_running(each) for each in self._files.daemons()}

@@ -48,7 +48,7 @@ class SimulatedCephHost:
     async def fsid(self) -> str:
         return self._files.host().fsid
 
-    async def configure(self, conf: str, keyrings: Mapping[str, str]) -> None:
+    async def configure(self, conf: str, keyrings: Mapping[str, str], bucket: str) -> None:
         fsid = ceph_conf.parse(conf)["global"]["fsid"]
         with self._files.changing_host() as host:
             if host.fsid not in ("", fsid):
