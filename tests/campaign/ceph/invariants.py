@@ -1,7 +1,7 @@
 """What must hold after every step, judged by a client of Ceph and by the guest."""
 
 from demo.visitor import eventually
-from tests.campaign.ceph.world import SOON_S
+from tests.campaign.ceph.world import POOL, SOON_S
 from tests.campaign.world import Violation
 
 PAGE_S = 90.0
@@ -29,6 +29,10 @@ def check_page(world, facts, *, can_write):
 
     def agrees():
         problems[:] = _disagreements(node.get("/cluster/ceph/summary"), facts, can_write)
+        storages = [each for each in node.get("/cluster/resources", type="storage") if each["storage"] == POOL]
+        for each in storages if can_write else ():
+            if each["node"] in world.living and each["status"] != "available":
+                problems.append(f"clients can write, but the storage on {each['node']} is {each['status']}")
         return not problems
 
     try:
