@@ -96,7 +96,7 @@ def start_osd(world, facts):
 def delete_osd(world, facts):
     osd = world.pick(each for each in _reachable(world, facts) if not each.is_up)
     yield Intent(osds=(osd.id,))
-    world.task(world.api.delete(f"/nodes/{osd.node}/ceph/osd/{osd.id}", cleanup=1))
+    world.task(world.api.delete(f"/nodes/{osd.node}/ceph/osd/{osd.id}?cleanup=1"))
 
 
 @action(6)
