@@ -19,6 +19,7 @@ from tests.campaign.world import NotApplicable
 from tests.scenarios.ceph.writer import VMID, Writer
 
 POOL, SOON_S = ceph.POOL, 240.0
+UNREPORTED_POLLS = 8
 STEADY = "alpha"  # it runs the test's client, so it never dies
 _MOVING = re.compile("peering|activating|recovering|backfilling|_wait|creating|laggy|premerge")
 
@@ -72,7 +73,8 @@ class Facts:
         return lacks_racks or any(0 < each.reweight < 1 for each in self.osds)
 
     def copies(self, without=()):
-        return min(len(acting.difference(without)) for _state, acting in self.groups)
+        running = {each.id for each in self.osds if each.is_up}.difference(without)
+        return min(len(acting & running) for _state, acting in self.groups)
 
     @property
     def is_clean(self):
@@ -178,15 +180,17 @@ class World:
 
     def settled(self):
         """The facts, once no data moves and the placement groups have reported on the latest map."""
-        last, end_s = None, time.monotonic() + SOON_S
+        last, still_polls, end_s = None, 0, time.monotonic() + SOON_S
         while time.monotonic() < end_s:
             with contextlib.suppress(CephError, KeyError):  # the manager or the quorum may be changing
                 facts = self.facts()
                 up = {each.id for each in facts.osds if each.is_up}
                 is_reported = all(up.issuperset(acting) and state != "unknown" for state, acting in facts.groups)
                 is_still = not any(map(_MOVING.search, facts.pg_states)) and facts == last
+                still_polls = still_polls + 1 if is_still else 0
+                # A group that no OSD serves never reports again.
                 may_be_unmapped = facts.places(facts.rule) < facts.size or facts.is_irregular(facts.rule)
-                if is_still and (is_reported or may_be_unmapped):
+                if is_still and (is_reported or (may_be_unmapped and still_polls >= UNREPORTED_POLLS)):
                     return facts
                 last = facts
             time.sleep(2.5)
