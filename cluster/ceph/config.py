@@ -15,8 +15,7 @@ from cluster.message import Message
 from cluster.replica.tree import Tree
 
 FOLDER = "ceph"
-CONF = "ceph.conf"
-DEPLOYMENT = "ceph/deployment.json"
+CONF, DEPLOYMENT = ceph_conf.PATH, ceph_conf.DEPLOYMENT_PATH
 ADMIN_KEYRING = "priv/ceph.client.admin.keyring"
 MON_KEYRING = "priv/ceph.mon.keyring"
 BOOTSTRAP_KEYRING = "priv/ceph.client.bootstrap-osd.keyring"

@@ -172,7 +172,7 @@ class Forecast:
         elif is_worse(copies, self._present.copies[pool.name]) and self._stopped:
             yield Message(
                 "Pool {pool} would block I/O without {osds}, because it needs {min_size} of its {size} copies.",
-                osds=_names(each.daemon for each in self._stopped),
+                osds=names(each.daemon for each in self._stopped),
                 size=pool.size,
                 **values,
             )
@@ -186,10 +186,10 @@ class Forecast:
 
     def _lost_quorum(self) -> str:
         up = {each.name for each in self.after.monitors if each.is_up}
-        leaving = _names(f"mon.{each.name}" for each in self.before.monitors if each.is_up and each.name not in up)
+        leaving = names(f"mon.{each.name}" for each in self.before.monitors if each.is_up and each.name not in up)
         if not self.after.monitors:
             return Message("{daemon} is the last monitor. Create another one first, or purge Ceph.", daemon=leaving)
-        if down := _names(f"mon.{each.name}" for each in self.before.monitors if not each.is_up):
+        if down := names(f"mon.{each.name}" for each in self.before.monitors if not each.is_up):
             return Message(
                 "Ceph would lose its quorum without {daemons}. "
                 "First start or delete the monitors that are down: {down}.",
@@ -210,7 +210,7 @@ class Forecast:
         if self.after.file_systems and len(active) > len(standby):
             yield Message(
                 "CephFS would be unavailable without {daemons}. Create or start a standby metadata server first.",
-                daemons=_names(active),
+                daemons=names(active),
             )
 
     def _loss_of(self, pool: Pool) -> str:
@@ -227,5 +227,5 @@ class Forecast:
         return self._room.fill > max(ratio, self._present._room.fill + ROUNDING)
 
 
-def _names(items: Iterable[object]) -> str:
+def names(items: Iterable[object]) -> str:
     return listed([str(each) for each in items], NAMES_SHOWN)

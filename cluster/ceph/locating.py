@@ -50,6 +50,11 @@ def nodes_of(maps: Maps, records: Records) -> dict[Daemon, str]:
     return found | {each.daemon: each.host for each in maps.osds if each.host}
 
 
+def daemons_on(node: str, maps: Maps, nodes: Mapping[Daemon, str]) -> set[Daemon]:
+    """`nodes_of` has those that are down, and the maps have those that were created with Ceph's own tools."""
+    return {each for each in (*nodes, *maps.daemons_on(node)) if nodes.get(each, node) == node}
+
+
 def corrected(maps: Maps, records: Records) -> dict[str, list[Entry]]:
     """Without the OSDs that Ceph no longer has, and with each moved one on its new node. `maps` are `located`.
 

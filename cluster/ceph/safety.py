@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from cluster.ceph import changes, crush
-from cluster.ceph.forecast import NAMES_SHOWN, Forecast
+from cluster.ceph.forecast import Forecast
+from cluster.ceph.forecast import names as names
 from cluster.ceph.maps import Daemon, Kind, Maps, Osd, Service
 from cluster.errors import Conflict
-from cluster.message import Message, listed
+from cluster.message import Message
 
 NO_MANAGER = Message("No Ceph manager is active, so the state of the data is unknown. Start a manager first.")
 
@@ -19,10 +20,6 @@ NO_MANAGER = Message("No Ceph manager is active, so the state of the data is unk
 def refuse(obstacle: str) -> None:
     if obstacle:
         raise Conflict(obstacle)
-
-
-def names(items: Iterable[object]) -> str:
-    return listed([str(each) for each in items], NAMES_SHOWN)
 
 
 def services(maps: Maps, kind: Kind) -> tuple[Service, ...]:

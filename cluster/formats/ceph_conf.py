@@ -5,6 +5,9 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+PATH = "ceph.conf"  # in the store
+DEPLOYMENT_PATH = "ceph/deployment.json"  # exists if Quire has deployed the cluster
+
 Sections = dict[str, dict[str, str]]
 
 # A backslash escapes the next character, even a line break. Quotes do not protect `#` or `;`.

@@ -18,8 +18,6 @@ from cluster.message import Message
 from cluster.storage.definition import REPOSITORY, Storage
 
 PASSWORD, KEYRING = "password", "keyring"
-CEPH_CONF = "ceph.conf"  # of a Ceph cluster that Proxmox VE has deployed
-CEPH_DEPLOYMENT = "ceph/deployment.json"  # of one that Quire has deployed
 LENGTH_MAX = 16 << 10
 _RESTIC = {PASSWORD: "priv/storage/{}.pw", "secret-key": "priv/storage/{}.key"}
 _BY_KIND = {
@@ -87,7 +85,7 @@ def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime:
             text = data.decode("utf-8-sig", errors="replace").rstrip("\r\n")
         found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
     if KEYRING in found and not storage.properties.get("monhost"):
-        files = read(CEPH_CONF) or b"", read(CEPH_DEPLOYMENT) or b"{}"
+        files = read(ceph_conf.PATH) or b"", read(ceph_conf.DEPLOYMENT_PATH) or b"{}"
         found["monhost"] = _stored_monitors(*files, ceph_user(storage.properties))
     return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
 

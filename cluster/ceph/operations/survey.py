@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from msgspec import Struct
 
+from cluster.ceph import locating
 from cluster.ceph.disks import Disk, LocalOsd
 from cluster.ceph.maps import Daemon, Maps
 
@@ -46,7 +47,7 @@ class Survey:
     storages: tuple[tuple[str, str], ...] = ()  # each node with each enabled storage on this Ceph cluster
 
     def daemons_on(self, node: str) -> set[Daemon]:
-        return {each for each in (*self.recorded, *self.maps.daemons_on(node)) if self.recorded.get(each, node) == node}
+        return locating.daemons_on(node, self.maps, self.recorded)
 
     def members(self) -> list[str]:
         return [name for name in self.nodes if self.daemons_on(name)]

@@ -39,10 +39,12 @@ class FormerOsds:
                 return osd.uuid not in states and (deployed is None or osd.fsid not in ("", deployed.fsid))
             return all(each.uuid != osd.uuid or each.is_destroyed for each in maps.osds)
 
+        # A new OSD's volumes exist before they name it.
+        is_creating = any(each.state == "creating" for each in placement.entries_of(ceph.store.tree, ceph.node))
         found = {}
         for disk in candidates:
             own = [each for each in osds if each.devices.intersection(disk.ceph_devices)]
-            if all(map(is_former, own)):
+            if all(map(is_former, own)) and (own or not is_creating):
                 found[disk.path] = _content(own)
         return found
 

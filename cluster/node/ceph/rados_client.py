@@ -11,6 +11,7 @@ from cluster.ceph import config, placement
 from cluster.ceph.locating import located
 from cluster.ceph.maps import Maps
 from cluster.errors import Unavailable
+from cluster.formats import ceph_conf
 from cluster.message import Message
 from cluster.node.ceph.client import CephRefusal
 from cluster.node.options import Options
@@ -78,7 +79,7 @@ class RadosClient(RadosCommands):
         return str(await self._call("crush_text", "osd getcrushmap"))
 
     def _as_administrator(self) -> Storage:
-        paths = (secrets.CEPH_CONF, secrets.CEPH_DEPLOYMENT)
+        paths = (ceph_conf.PATH, ceph_conf.DEPLOYMENT_PATH)
         if not self._store.is_open or all(self._store.tree.read(each) is None for each in paths):
             raise Unavailable(config.NOT_INITIALIZED)
         storage = secrets.with_secrets(

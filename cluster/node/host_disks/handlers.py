@@ -129,16 +129,17 @@ class HostDiskHandlers:
 
     @handles(requests.WipeDisk, require.root)
     async def wipe(self, request: requests.WipeDisk) -> TaskStarted:
-        path = await asyncio.to_thread(os.path.realpath, request.disk)
-        if (former := (await self._former_osds(await self._facts())).get(path)) is None:
+        path, facts = await asyncio.to_thread(os.path.realpath, request.disk), await self._facts()
+        device = next((each for each in facts.disks if each.path == path), None)
+        if device is None or (former := (await self._former_osds(facts)).get(path)) is None:
             return {"upid": await self._changing().wipe(request)}
 
         async def work(task: TaskContext) -> None:
             await (await self._ceph.load()).ceph.former_osds.wipe(former[0], task.log)
             if self._is_real:  # a partition table may remain
-                await self._provisioning.wipe_unused(task, path)
+                await self._provisioning.wipe_unused(task, device)
 
-        return {"upid": self._tasks.start("wipedisk", os.path.basename(path), request.user, work)}
+        return {"upid": self._tasks.start("wipedisk", device.name, request.user, work)}
 
     async def _former_osds(self, facts: Facts) -> dict[str, tuple[Disk, str]]:
         """By path, each disk that holds only former OSDs, and a description of them."""

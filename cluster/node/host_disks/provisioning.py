@@ -93,18 +93,12 @@ class DiskProvisioning:
 
     async def wipe(self, request: requests.WipeDisk) -> str:
         (disk,) = await self._unused(await self._facts(), [request.disk], "disk")
+        return self._tasks.start("wipedisk", disk.name, request.user, lambda task: self.wipe_unused(task, disk))
 
-        async def work(task: TaskContext) -> None:
-            async with guard.disk_lock():
-                (now,) = _same([disk], await self._unused(await self._facts(), [disk.path], "disk"))
-                await self._wipe(task, now)
-
-        return self._tasks.start("wipedisk", disk.name, request.user, work)
-
-    async def wipe_unused(self, task: TaskContext, path: str) -> None:
+    async def wipe_unused(self, task: TaskContext, disk: Device) -> None:
         async with guard.disk_lock():
-            (disk,) = await self._unused(await self._facts(), [path], "disk")
-            await self._wipe(task, disk)
+            (now,) = _same([disk], await self._unused(await self._facts(), [disk.path], "disk"))
+            await self._wipe(task, now)
 
     async def wipe_released(self, task: TaskContext, device: Device) -> None:
         """Wipes a disk or partition of a destroyed pool, unless it has another user, as a shared spare does."""

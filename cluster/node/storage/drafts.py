@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from cluster.access import stored_secrets
 from cluster.access.pools import forget_storage
 from cluster.errors import NotFound, wrong_field
+from cluster.formats import ceph_conf
 from cluster.message import Message
 from cluster.node.access.directory import Draft
 from cluster.storage import edits, secrets
@@ -26,7 +27,7 @@ def added(data: bytes, kind: str, name: str, given: Settings, *, has_ceph_conf: 
 
 
 def add(draft: Draft, kind: str, name: str, given: Settings, user: str) -> None:
-    has_ceph_conf = draft.tree.read(secrets.CEPH_CONF) is not None
+    has_ceph_conf = draft.tree.read(ceph_conf.PATH) is not None
     files = added(draft.tree.read(PATH) or b"", kind, name, given, has_ceph_conf=has_ceph_conf)
     _check_kept_secrets(draft, None, _find(files[PATH], name), files, user)
     for path, data in files.items():

@@ -14,6 +14,7 @@ from cluster.control import scan_requests as requests
 from cluster.control.ceph_requests import CephReport
 from cluster.control.scan_requests import Rows
 from cluster.errors import Conflict, NotFound, Unavailable, wrong_field
+from cluster.formats import ceph_conf
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.dispatch import handles
@@ -119,13 +120,13 @@ class ScanHandlers:
     async def _candidate(self, kind: str, given: Mapping[str, str]) -> AsyncIterator[tuple[Storage, ProcessPool]]:
         """The storage as it would be defined, with a temporary runtime directory."""
         name, processes = "candidate", ProcessPool()
-        files = drafts.added(b"", kind, name, given, has_ceph_conf=self._read(secrets.CEPH_CONF) is not None)
+        files = drafts.added(b"", kind, name, given, has_ceph_conf=self._read(ceph_conf.PATH) is not None)
         self._check(kind)
         make_directory(self._options.storage_runtime)
         runtime = Path(tempfile.mkdtemp(prefix=".test-", dir=self._options.storage_runtime))
         try:
             storage = definition.storages(files[PATH])[1]
-            files[secrets.CEPH_CONF] = self._read(secrets.CEPH_CONF) or b""
+            files[ceph_conf.PATH] = self._read(ceph_conf.PATH) or b""
             yield secrets.with_secrets(storage, files.get, str(runtime)), processes
         finally:
             await processes.close()

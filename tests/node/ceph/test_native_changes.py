@@ -225,3 +225,12 @@ async def test_a_stopped_osd_is_not_marked_in_if_data_would_be_only_on_it(rig):
     await rig["beta"].ceph.host.stop(Daemon("osd", "3"))
     with pytest.raises(Conflict, match=r"Start osd\.3 first"):
         await rig.ask(requests.ChangeCephOsd(ROOT, 3, "in"))
+
+
+async def test_the_volumes_of_an_osd_that_is_being_created_are_not_called_remains(rig):
+    ceph = rig["gamma"].ceph
+    untagged = replace(await ceph.host.disk("/dev/sdd"), ceph_devices=("/dev/sdd",))
+    assert "remains" in (await ceph.former_osds.among([untagged]))["/dev/sdd"]
+    async with ceph.context.changing("osd"):
+        await ceph.context.records.put("gamma", placement.Entry("osd", "", "creating", uuid="new"))
+        assert await ceph.former_osds.among([untagged]) == {}

@@ -51,9 +51,8 @@ class Context:
                 self.changed.emit()
 
     def daemons_on(self, node: str, maps: Maps) -> list[Daemon]:
-        """The records have those that are down, and the maps those that were created with Ceph's own tools."""
         nodes = locating.nodes_of(maps, placement.all_entries(self.store.tree))
-        return placement.in_order(each for each in (*nodes, *maps.daemons_on(node)) if nodes.get(each, node) == node)
+        return placement.in_order(locating.daemons_on(node, maps, nodes))
 
     async def check_destroy(self, daemon: Daemon, node: str, owner: str) -> Maps:
         """Another node's daemon must be down."""

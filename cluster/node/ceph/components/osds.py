@@ -160,7 +160,7 @@ class Osds:
     async def _deactivate_former(self) -> None:
         """The new OSD may get the ID of one that was purged with Ceph's tools, and with it that one's directory."""
         ceph = self._ceph
-        osds, maps = await ceph.host.osds(), await ceph.client.maps()
+        osds, maps = await ceph.host.osds(), await ceph.wait.retrying(ceph.client.maps)
         registered = {each.uuid for each in maps.osds if not each.is_destroyed}
         for each in osds:
             if each.fsid == maps.fsid and each.uuid not in registered:

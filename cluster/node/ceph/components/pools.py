@@ -128,7 +128,7 @@ class Pools:
         is_used = self.storages.on_pool(name) or old.applications not in ((), ("rbd",))
         complete = replace(old, size=max(old.size, new.size), groups=frozenset())
         before = changes.with_pool(maps, complete) if is_used else changes.without_pool(maps, name)
-        return await with_placement(self.client, before, found.after, moved)
+        return Forecast(before, found.after)
 
     async def change(self, name: str, settings: PoolSettings, log: Log, warn: Log) -> None:
         forecast = await self._check_placement(name, settings)

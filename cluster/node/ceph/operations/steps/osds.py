@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cluster.ceph import changes, safety
 from cluster.ceph.forecast import Forecast
-from cluster.ceph.maps import Daemon, Maps, Osd
+from cluster.ceph.maps import Maps, Osd
 from cluster.ceph.operations.record import LOCK_OWNER
 from cluster.message import Message
 from cluster.node.ceph.operations.steps.run import Run
@@ -31,7 +31,7 @@ async def drain(run: Run) -> None:
 async def stop(run: Run) -> None:
     async def attempt() -> None:
         local = await run.ceph.host.daemons()
-        daemons = [each for each in map(_daemon, _current(run, await run.ceph.client.maps())) if each in local]
+        daemons = [each.daemon for each in _current(run, await run.ceph.client.maps()) if each.daemon in local]
         if daemons:
             await run.ceph.control.stop(daemons, run.log, owner=LOCK_OWNER)
 
@@ -53,7 +53,7 @@ async def remove_node(run: Run) -> None:
     node, is_local = run.step.target, run.step.target == run.env.node
     planned = {each.uuid for each in run.step.osds}
     osds = [each for each in (await run.ceph.wait.quorum()).osds if each.host == node and not each.is_destroyed]
-    if added := safety.names(_daemon(each) for each in osds if each.uuid not in planned):
+    if added := safety.names(each.daemon for each in osds if each.uuid not in planned):
         safety.refuse(
             Message("{node} has new OSDs: {osds}. Cancel the operation and start it again.", node=node, osds=added)
         )
@@ -89,7 +89,7 @@ async def restore(run: Run) -> None:
         await _reweight(run, osd, osd.crush_weight)
         if osd.is_in:
             await run.ceph.client.command("osd in", ids=[str(osd.id)])
-    await run.ceph.control.start([_daemon(each) for each in osds if each.is_up and _daemon(each) in local], run.log)
+    await run.ceph.control.start([each.daemon for each in osds if each.is_up and each.daemon in local], run.log)
 
 
 async def _check_new_disk(run: Run) -> None:
@@ -106,7 +106,3 @@ async def _reweight(run: Run, osd: Osd, weight: float) -> None:
 def _current(run: Run, maps: Maps) -> list[Osd]:
     planned = {each.uuid for each in run.step.osds}
     return [each for each in maps.osds if each.uuid in planned and not each.is_destroyed]
-
-
-def _daemon(osd: Osd) -> Daemon:
-    return Daemon("osd", str(osd.id))
