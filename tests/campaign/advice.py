@@ -69,7 +69,10 @@ def await_banner(world, host, ids):
 
 
 def follow(world, host, ids):
-    found = await_banner(world, host, ids)
+    carry_out(world, host, await_banner(world, host, ids))
+
+
+def carry_out(world, host, found):
     world.followed[found] += 1
     ACTIONS[found](world, host)
 

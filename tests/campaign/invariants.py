@@ -154,7 +154,7 @@ def members_return(world):
                     return Missing(f"the page of {host} advises {shown}, and not {' or '.join(due)}")
                 if (host, due) not in advised:
                     advised.add((host, due))
-                    advice.follow(world, host, due)
+                    advice.carry_out(world, host, shown or due[0])  # a single node shows it only while it starts
                 return Missing(f"the advice on {host} has not helped: {errors}")
         if not set(world.members) <= set(accepted):
             return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
