@@ -47,7 +47,7 @@ WORKERS = (
     "cluster.storage.worker",
 )
 ROOM = " " * 32_000  # in the original's command line and environment, for a copy to write its own
-NUMBER, ASKED_BYTES_MAX, FORKED_S = struct.Struct("i"), 1 << 17, 60.0
+NUMBER, ASKED_BYTES_MAX, FORKED_S = struct.Struct("i"), 1 << 17, 150.0
 
 Loaded = Literal["daemon", "site", "workers"]  # "site" is the daemon and the site, with its default settings
 

@@ -7,43 +7,39 @@ number of processes would either leave a fast machine idle or make a slow one mi
 import fcntl
 import os
 import time
-from collections import deque
 from pathlib import Path
 
 import psutil
 import pytest
 
-WINDOW_S = 20.0
+WINDOW_S = 10.0
 IDLE_SHARE_MIN = 0.12
 POLL_S = 0.2
 
 
-class IdleShare:
-    def __init__(self):
-        self._samples = deque()
-
-    def sample(self):
-        """Of at least the last `WINDOW_S`; 0 before that much has passed."""
-        now_s, cpus = time.monotonic(), os.sched_getaffinity(0)
-        times = psutil.cpu_times(percpu=True)
-        idle_s = sum(each.idle for number, each in enumerate(times) if number in cpus) / len(cpus)
-        self._samples.append((now_s, idle_s))
-        while len(self._samples) > 1 and now_s - self._samples[1][0] >= WINDOW_S:
-            self._samples.popleft()
-        then_s, idle_then_s = self._samples[0]
-        return (idle_s - idle_then_s) / (now_s - then_s) if now_s - then_s >= WINDOW_S else 0.0
+def take_idle_time(mark):
+    """True at most once in `WINDOW_S` for all processes, so that each admitted file's load counts before the next."""
+    now_s, cpus = time.monotonic(), os.sched_getaffinity(0)
+    times = psutil.cpu_times(percpu=True)
+    idle_s = sum(each.idle for number, each in enumerate(times) if number in cpus) / len(cpus)
+    if not mark.exists():
+        mark.write_text(f"{now_s} {idle_s}")
+    then_s, idle_then_s = map(float, mark.read_text().split())
+    if now_s - then_s < WINDOW_S:
+        return False
+    mark.write_text(f"{now_s} {idle_s}")
+    return (idle_s - idle_then_s) / (now_s - then_s) >= IDLE_SHARE_MIN
 
 
 class Admission:
     """A file starts when one of the slots is free or there is idle time. The slots are locks in a shared folder."""
 
     def __init__(self, folder, slots):
-        self._folder, self._slots, self._idle = folder, slots, IdleShare()
+        self._folder, self._slots = folder, slots
         self._file, self._slot = None, None
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)  # outside the test's timeout
     def pytest_runtest_protocol(self, item, nextitem):
-        self._idle.sample()
         if item.path != self._file and not item.get_closest_marker("idle"):
             self._file = item.path
             self._wait_for_room()
@@ -56,7 +52,7 @@ class Admission:
     def _wait_for_room(self):
         with (self._folder / "queue.lock").open("w") as queue:
             fcntl.flock(queue, fcntl.LOCK_EX)  # or a process would take its own slot back, ahead of those that wait
-            while not self._take_slot() and self._idle.sample() < IDLE_SHARE_MIN:
+            while not self._take_slot() and not take_idle_time(self._folder / "idle"):
                 time.sleep(POLL_S)
 
     def _take_slot(self):

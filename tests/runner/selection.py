@@ -10,6 +10,7 @@ from tests.runner.costs import elapsed_s
 
 SLOW_MARKERS = ("redis", "slow", "corosync", "browser")
 SLOW_FILE = re.compile(rf"^pytestmark = \[?[\w\s.,()]*?pytest\.mark\.({'|'.join(SLOW_MARKERS)})\b", re.MULTILINE)
+SLOW_MARK = re.compile(rf"^pytestmark =|mark\.({'|'.join(SLOW_MARKERS)})\b", re.MULTILINE)
 OTHER_SHARDS = pytest.StashKey[set]()
 
 
@@ -20,9 +21,17 @@ def is_slow_file(path):
     return bool(SLOW_FILE.search(text)) and "pytest.mark.main_path" not in text
 
 
+@cache
+def may_have_slow_tests(path):
+    """Most files have none, and importing them in every process of the slow tier takes minutes."""
+    return bool(SLOW_MARK.search(path.read_text()))
+
+
 def is_in_tier(item, tier):
     markers = {marker.name for marker in item.iter_markers()}
     is_slow = is_slow_file(item.path) or ("main_path" not in markers and not markers.isdisjoint(SLOW_MARKERS))
+    if is_slow and not may_have_slow_tests(item.path):
+        raise pytest.UsageError(f"the slow tier would miss {item.nodeid}: name its marker in that file")
     return {None: True, "slow": is_slow, "fast": not is_slow, "quick": not is_slow and "main_path" not in markers}[tier]
 
 
@@ -61,13 +70,9 @@ def pytest_configure(config):
 def pytest_ignore_collect(collection_path, config):
     if collection_path in config.stash[OTHER_SHARDS]:
         return True
-    if (
-        config.getoption("tier") in ("fast", "quick")
-        and collection_path.match("test_*.py")
-        and is_slow_file(collection_path)
-    ):
-        return True
-    return None
+    if not collection_path.match("test_*.py") or not (tier := config.getoption("tier")):
+        return None
+    return (not may_have_slow_tests(collection_path) if tier == "slow" else is_slow_file(collection_path)) or None
 
 
 def pytest_collection_modifyitems(config, items):

@@ -6,10 +6,11 @@ import subprocess
 import sys
 import textwrap
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from tests.runner import selection
+from tests.runner import admission, selection
 
 ROOT = Path(__file__).resolve().parents[2]
 MARKED = {
@@ -61,6 +62,17 @@ def test_each_test_is_in_one_tier(tmp_path):
     assert "imported the slow file" not in fast.stdout
 
 
+def test_the_slow_tier_does_not_import_fast_files_and_cannot_miss_a_test(tmp_path):
+    hidden = """
+        print("imported the fast file")
+        @getattr(pytest.mark, "slow")
+        def test_hidden(): pass
+    """
+    slow, fast = (run(tmp_path, MARKED | {"hidden": hidden}, f"--tier={tier}") for tier in ("slow", "fast"))
+    assert passed(slow) == SLOW and "imported the fast file" not in slow.stdout
+    assert fast.returncode == pytest.ExitCode.USAGE_ERROR and "test_hidden" in fast.stderr
+
+
 def test_quick_omits_the_main_path_whatever_else_is_selected(tmp_path):
     assert passed(run(tmp_path, MARKED, "--tier=quick", "-m", "not redis")) == ["test_on[loopback]", "test_plain"]
 
@@ -88,6 +100,17 @@ def test_shards_are_balanced_by_duration(monkeypatch):
 def test_an_invalid_shard_is_refused(text):
     with pytest.raises(Exception, match="is not K/N"):
         selection.parse_shard(text)
+
+
+def test_idle_time_admits_one_file_in_each_window(tmp_path, monkeypatch):
+    def admits(windows, idle_windows):
+        times = [SimpleNamespace(idle=idle_windows * admission.WINDOW_S)] * os.cpu_count()
+        monkeypatch.setattr(admission, "time", SimpleNamespace(monotonic=lambda: windows * admission.WINDOW_S))
+        monkeypatch.setattr(admission, "psutil", SimpleNamespace(cpu_times=lambda percpu: times))
+        return admission.take_idle_time(tmp_path / "idle")
+
+    moments = [(0, 0), (1, 1), (1, 1), (1.5, 1), (2, 1), (3, 1.5)]
+    assert [admits(*each) for each in moments] == [False, True, False, False, False, True]
 
 
 def test_a_killed_run_has_shown_its_file_and_its_failures(tmp_path):
