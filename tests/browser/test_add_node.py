@@ -116,6 +116,7 @@ def test_a_failure_is_shown_until_the_node_is_joined_manually(cluster, visitor):
     assert "completed. This node is in" in boot(cluster, "gamma")
 
 
+@pytest.mark.exhaustive
 def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
     alpha, beta, _ = cluster.nodes.values()
     lose(cluster, "beta")
@@ -138,6 +139,7 @@ def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
             alpha.post(f"/cluster/config/tokens/nodes/{path}", **shown, **params)
 
 
+@pytest.mark.exhaustive
 def test_add_node_copies_the_bond_and_on_request_the_keys_and_the_keyboard(cluster, visitor):
     alpha, key = cluster.first, "ssh-ed25519 AAAAC3Nz ops"
     address = address_of(alpha).rpartition(".")[0] + ".99"

@@ -74,6 +74,7 @@ def test_another_user_needs_the_privilege_and_then_gets_a_login_prompt(hosts, vi
     eventually("login ends", lambda: hosts["beta"].command("pgrep", "-x", "login").returncode, SOON_S)
 
 
+@pytest.mark.exhaustive
 def test_notes_and_time_zone_are_edited_and_a_reboot_shows_its_effect(hosts, counter, visitor):
     page = at(visitor, hosts, "alpha", "/nodes/gamma/options")
     for label, typed, shown in (

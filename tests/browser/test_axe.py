@@ -1,4 +1,4 @@
-"""A walk through every page and dialog in a real Chromium, by keyboard and in German.
+"""A walk through every page and dialog in a real Chromium, by keyboard and in German. CI visits every fourth page.
 
 At three widths and in alternating themes: nothing is wider than the window or overflows its box, and the focus is
 visible. Axe reports nothing, no English sentence is left, and a dialog takes, keeps and returns the
@@ -21,6 +21,7 @@ from tests.browser.furnished import furnished_node
 from tests.browser.services import Services
 from tests.browser.site import authenticate, await_live, go
 from tests.browser.walk import Walk
+from tests.cheap import EXHAUSTIVE
 from tests.datacenter.fake_daemon import PASSWORD
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(1800)]
@@ -75,6 +76,6 @@ def test_every_page_and_dialog_is_accessible_and_fits(node: Services, browser: B
         walk.dialogs(path)
         print(f"{time.monotonic() - began:5.1f} s {path}")
         began = time.monotonic()
-    assert len(walk.seen) > 45, sorted(walk.seen)
+    assert len(walk.seen) > (45 if EXHAUSTIVE else 10), sorted(walk.seen)
     context.close()
     assert walk.problems == [], "\n".join(walk.problems)

@@ -15,7 +15,13 @@ from tests.browser.conftest import Visitor
 from tests.browser.site import go
 from tests.scenarios.conftest import hosts_with_libvirt
 
-pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [
+    pytest.mark.browser,
+    pytest.mark.corosync,
+    pytest.mark.slow,
+    pytest.mark.timeout(600),
+    pytest.mark.exhaustive,
+]
 
 WORK_MS = 180_000
 

@@ -22,6 +22,7 @@ from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
+@pytest.mark.exhaustive
 def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> None:
     page = visitor(site.url)
     keyed = Keyed(enter(page))

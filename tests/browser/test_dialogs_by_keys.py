@@ -293,6 +293,7 @@ def test_a_change_that_was_not_kept_is_made_again(node: Services, visitor: Visit
 # --- the session ------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive
 def test_a_session_that_ended_is_begun_anew_over_the_page_with_a_second_factor(
     node: Services, browser: Browser
 ) -> None:

@@ -158,6 +158,7 @@ def test_bulk_migration_adds_up_the_memory_from_all_nodes(hosts: Visit, visitor:
         run(hosts, node, f"/{vmid}/status/stop")
 
 
+@pytest.mark.exhaustive
 def test_a_partly_refused_series_is_continued(hosts: Visit, visitor: Visitor) -> None:
     hosts.first.put("/cluster/options", **{"next-id": "lower=300,upper=301"})
     page = at(visitor, hosts, "alpha", "/datacenter/machines")
@@ -174,6 +175,7 @@ def test_a_partly_refused_series_is_continued(hosts: Visit, visitor: Visitor) ->
     assert sum("batch" in each["name"] for each in hosts.first.get("/cluster/resources", type="vm")) == 2
 
 
+@pytest.mark.exhaustive
 def test_a_local_disk_is_cloned_from_a_snapshot_and_reassigned(hosts: Visit, visitor: Visitor) -> None:
     run(hosts, "alpha", "", vmid=210, name="build", memory=32, scsi0="local:0.01,format=qcow2")
     run(hosts, "alpha", "/210/snapshot", snapname="clean")
@@ -205,6 +207,7 @@ def test_a_local_disk_is_cloned_from_a_snapshot_and_reassigned(hosts: Visit, vis
     assert config(hosts, 211, "scsi1")["scsi1"].startswith("local:211/") and "scsi1" not in config(hosts, 210, "scsi0")
 
 
+@pytest.mark.exhaustive
 def test_a_template_becomes_two_ha_vms_on_another_node(hosts: Visit, visitor: Visitor) -> None:
     run(hosts, "alpha", "", vmid=900, name="gold", memory=48, scsi0="local:0.01", scsi1="local:cloudinit")
     run(hosts, "alpha", "/900/template")
@@ -233,6 +236,7 @@ def named(hosts: Visit, name: str) -> dict:
     return eventually(f"{name} exists", row, SOON_S)
 
 
+@pytest.mark.exhaustive
 def test_with_only_the_defaults_a_vm_with_two_disks_fails_over(hosts: Visit, visitor: Visitor) -> None:
     """Last, because it kills a node."""
     page = at(visitor, hosts, "alpha", "/datacenter/machines")

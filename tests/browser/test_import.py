@@ -1,7 +1,4 @@
-"""Moving in with a real Chromium: a guest as an OVA and as a backup, and a template from the catalog.
-
-The guest is the boot-sector one, or Debian in an exhaustive run.
-"""
+"""Moving in with a real Chromium: a Debian guest as an OVA and as a backup, and a template from the catalog."""
 
 import lzma
 import subprocess
@@ -12,20 +9,24 @@ from playwright.sync_api import expect
 from demo import pages
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import eventually
-from lab import guest
 from lab.appliances import BACKUP, MAC, pack_ova, pack_vma
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from lab.containers import build_template
 from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.menus import create_item
 from tests.browser.site import go
-from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.image_server import STREAMED, image_server
 from tests.scenarios.steps import start_until
 
-pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [
+    pytest.mark.browser,
+    pytest.mark.corosync,
+    pytest.mark.slow,
+    pytest.mark.timeout(900),
+    pytest.mark.exhaustive,
+]
 
 CONFIG = "boot: order=scsi0\nname: old\nscsi0: local-lvm:vm-900-disk-0\nscsihw: virtio-scsi-single\nserial0: socket\n"
 
@@ -38,8 +39,6 @@ def hosts():
 
 @pytest.fixture(scope="module")
 def disk(tmp_path_factory):
-    if not EXHAUSTIVE:
-        return guest.build(tmp_path_factory.mktemp("small") / "small.raw")
     packed = tmp_path_factory.mktemp("linux") / "linux.qcow2"
     packed.write_bytes(lzma.decompress(cloud_image(on_the_machines_network()).read_bytes()))
     subprocess.run(["qemu-img", "convert", packed, packed.with_suffix(".raw")], check=True)
@@ -49,11 +48,7 @@ def disk(tmp_path_factory):
 
 def check_boots(machine):
     eventually("the VM is complete", lambda: "lock" not in machine.config(), 240)
-    if EXHAUSTIVE:
-        start_until(machine, ROOT_MOUNTED)
-    else:
-        machine.do("status/start")
-        assert machine.ask("one") == ("one", 1)
+    start_until(machine, ROOT_MOUNTED)
     machine.do("status/stop")
 
 

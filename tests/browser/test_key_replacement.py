@@ -20,7 +20,13 @@ from tests.scenarios.evidence import ask, tree_of
 from tests.scenarios.load import OK, Load
 from tests.scenarios.office import NAMES, office_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [
+    pytest.mark.browser,
+    pytest.mark.corosync,
+    pytest.mark.slow,
+    pytest.mark.timeout(600),
+    pytest.mark.exhaustive,
+]
 
 
 def handshake(address, authority):

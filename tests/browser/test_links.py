@@ -13,7 +13,7 @@ from tests.browser.conftest import Visitor
 from tests.browser.site import signed_in
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.exhaustive]
 NAMES = ["alpha", "beta"]
 SOON_MS = 60_000
 

@@ -8,7 +8,7 @@ from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.conftest import Visitor
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.exhaustive]
 
 
 def show_tab(page: Page, name: str) -> None:

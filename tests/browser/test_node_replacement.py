@@ -43,6 +43,7 @@ def start_plain(hosts, name):
 
 
 @pytest.mark.browser
+@pytest.mark.exhaustive
 def test_a_reinstalled_host_keeps_its_guests_and_recovers_those_without_disks(visitor):
     with demo_of("corosync", 3, hypervisor="libvirt") as hosts:
         form_quietly(hosts)

@@ -12,7 +12,7 @@ from tests.browser.menus import action
 from tests.browser.site import signed_in
 from tests.scenarios.conftest import NETWORK, demo_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.exhaustive]
 
 FIRST_ADDRESS = f"{NETWORK}.101"
 

@@ -15,7 +15,7 @@ from tests.browser.site import signed_in
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.exhaustive]
 CHECKED_MS = 60_000
 PICTURES = os.environ.get("QUIRE_TEST_PICTURES")  # a folder, for whoever wants to look
 

@@ -92,6 +92,7 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     assert Machine(hosts["alpha"], 101).ask() == ("good", 0)
 
 
+@pytest.mark.exhaustive
 def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor: Visitor, tmp_path: Path) -> None:
     page, disc, offsets = at(visitor, hosts, "alpha", "/datacenter/images"), tmp_path / "Установка.iso", []
     disc.write_bytes(os.urandom(9 << 20))
@@ -199,6 +200,7 @@ def test_a_machine_of_libvirt_is_adopted_looked_at_and_given_back(hosts: Visit, 
     assert eventually("it is libvirt's", lambda: hosts.first.get("/nodes/alpha/foreign-guests"), SOON_S)
 
 
+@pytest.mark.exhaustive
 def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Visit, visitor: Visitor) -> None:
     page, alpha = at(visitor, hosts, "alpha", "/datacenter/machines"), hosts.first
     dialog = opened_by(create_item(page, "Create container"))
@@ -233,6 +235,7 @@ def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Vis
     eventually("its shell answers", lists_the_volume, SOON_S, pause_s=0.5)
 
 
+@pytest.mark.exhaustive
 def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself(
     hosts: Visit, visitor: Visitor
 ) -> None:

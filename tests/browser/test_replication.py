@@ -8,7 +8,7 @@ from tests.browser.conftest import Visitor
 from tests.browser.menus import action
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.exhaustive]
 
 
 def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None:

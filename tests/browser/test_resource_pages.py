@@ -140,6 +140,7 @@ def test_a_firewall_change_is_confirmed_with_one_click_or_reverted_with_a_notice
     expect(notices).not_to_contain_text("reverted")
 
 
+@pytest.mark.exhaustive
 def test_the_join_and_removal_dialogs_keep_their_checks_in_view(hosts, visitor):
     page = at(visitor, hosts, "beta", "/datacenter/cluster")
     dialog = opened(page, "Join [Cc]luster")

@@ -12,7 +12,7 @@ from tests.browser.site import signed_in
 from tests.browser.walk import Walk
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(400), pytest.mark.exhaustive]
 
 
 def test_a_guest_survives_on_its_copy_and_every_dialog_about_it_is_walked(visitor: Visitor) -> None:

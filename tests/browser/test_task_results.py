@@ -209,7 +209,7 @@ def test_every_type_of_guest_task_has_a_case() -> None:
     assert {*BY_CLICKS, *BY_COMMAND, "vncproxy"} == set(GUEST_ACTIONS)
 
 
-@pytest.mark.parametrize("type_", list(BY_CLICKS)[:: 1 if EXHAUSTIVE else 3])
+@pytest.mark.parametrize("type_", list(BY_CLICKS)[:: 1 if EXHAUSTIVE else 6])
 def test_the_reason_of_a_failure_appears_without_a_further_click(page: Page, switch: Path, type_: str) -> None:
     switch.write_text(type_)
     BY_CLICKS[type_](page)

@@ -90,7 +90,8 @@ class Walk:
     structures: set[str] = field(default_factory=set)
 
     def pages(self, url: str) -> Iterator[str]:
-        for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *STORAGE, *AVAILABILITY, *NETWORKS]):
+        paths = [*PAGES, *MACHINE, *FIREWALL, *STORAGE, *AVAILABILITY, *NETWORKS]
+        for turn, path in enumerate(paths if EXHAUSTIVE else paths[::4]):
             self.wide()
             self.go(url, path)
             self.look(path, turn, "#content" if turn else "html")  # what surrounds every page is looked at once

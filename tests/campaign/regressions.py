@@ -1,4 +1,4 @@
-"""The cells that CI runs, each with the advice that it must carry out."""
+"""The cells that have found defects, each with the advice that it must carry out. CI runs those that have one."""
 
 REGRESSIONS = {
     "join+off": "",  # the returning node had an outdated corosync.conf, and a healthy one withdrew for it

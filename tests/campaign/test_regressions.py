@@ -8,6 +8,10 @@ from tests.campaign.steps import SKIPPED, life_of
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
 
+CELLS = [
+    pytest.param(cell, advice, marks=() if advice else pytest.mark.exhaustive) for cell, advice in REGRESSIONS.items()
+]
+
 
 @pytest.fixture(scope="module")
 def life():
@@ -15,7 +19,7 @@ def life():
         yield life
 
 
-@pytest.mark.parametrize(("cell", "advice"), REGRESSIONS.items())
+@pytest.mark.parametrize(("cell", "advice"), CELLS)
 def test_the_invariants_hold(life, cell, advice):
     if life.world.conditions:
         pytest.fail("An earlier cell has failed and left its condition.")

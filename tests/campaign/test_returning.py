@@ -101,6 +101,7 @@ def test_a_join_survives_an_edit_of_corosync_conf(life):
     world.followed.clear()
 
 
+@pytest.mark.exhaustive
 def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):
     world = life.world
     absent, *former = world.members
@@ -122,6 +123,7 @@ def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):
     assert absent in world.members and not world.followed
 
 
+@pytest.mark.exhaustive
 def test_a_repair_reaches_a_node_that_has_missed_an_edit(life):
     world = life.world
     absent, *others = world.members
@@ -144,6 +146,7 @@ def test_a_repair_reaches_a_node_that_has_missed_an_edit(life):
     invariants.settle(world)
 
 
+@pytest.mark.exhaustive
 def test_a_node_stays_withdrawn_while_another_one_is_removed(life):
     world = life.world
     life.run("join")
@@ -163,6 +166,7 @@ def test_a_node_stays_withdrawn_while_another_one_is_removed(life):
     invariants.settle(world)
 
 
+@pytest.mark.exhaustive
 def test_half_of_the_votes_stay_while_the_rest_cannot_write(life):
     world = life.world
     life.run("change-votes")
@@ -175,6 +179,7 @@ def test_half_of_the_votes_stay_while_the_rest_cannot_write(life):
     invariants.settle(world)
 
 
+@pytest.mark.exhaustive
 def test_a_node_that_loses_power_before_its_vote_is_dropped_can_still_give_it(life):
     world = life.world
     actor, absent, leaver = sorted(world.members, key=lambda host: -world.facts["votes", host.name])
@@ -200,6 +205,7 @@ def test_a_node_that_loses_power_before_its_vote_is_dropped_can_still_give_it(li
 
 
 @pytest.mark.parametrize("is_lost", [False, True])
+@pytest.mark.exhaustive
 def test_an_unlisted_node_stays_until_the_rest_can_drop_its_vote(life, is_lost):
     world = life.world
     heavy, absent, actor = sorted(world.members, key=lambda host: -world.facts["votes", host.name])
@@ -230,10 +236,12 @@ def test_an_unlisted_node_stays_until_the_rest_can_drop_its_vote(life, is_lost):
     invariants.settle(world)
 
 
+@pytest.mark.exhaustive
 def test_a_qdevice_can_be_set_up_after_the_cluster_was_renamed(life):
     assert [life.run(step) for step in ("rename-cluster", "change-qdevice")] == [OK, OK]
 
 
+@pytest.mark.exhaustive
 def test_a_node_with_a_full_disk_takes_its_new_name(life):
     world = life.world
     actor, host = world.members[:2]

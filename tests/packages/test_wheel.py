@@ -17,7 +17,7 @@ from demo.visitor import TRUSTING, Visit, visit
 from tests.packages.checkout import copy_checkout
 from tests.places import on_the_machines_network, own_network
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400), pytest.mark.exhaustive]
 PIP = ("-m", "pip", "--disable-pip-version-check", "--quiet")
 
 

@@ -12,7 +12,7 @@ from cluster.guests.passthrough import Assigned
 from cluster.guests.source import Source
 from tests.hypervisor.pci import pci_devices
 from tests.node.guests.real_host import daemon, host
-from tests.peers.configs import CASES, STARTING, machine_of
+from tests.peers.configs import CASES, STARTING
 
 __all__ = ["daemon", "host"]
 pytestmark = [pytest.mark.slow, pytest.mark.corosync, pytest.mark.timeout(300)]
@@ -52,25 +52,8 @@ def runnable_xml(name, host, qemu):
     return machine, ET.tostring(domain, encoding="unicode")
 
 
-def expected_addresses(name):
-    wanted = CASES[name]["expect"]
-    devices = [("vga", wanted.get("vga") or {})]
-    devices += [(kind, each) for kind in (*KINDS, "controllers") for each in wanted.get(kind, ())]
-    keys = ("interface", "slot", "at", "model", "device", "type")
-    return {(machine_of(name).q35, kind, *(str(each.get(key)) for key in keys)) for kind, each in devices}
-
-
-def cases():
-    """Most cases differ only in settings that place no device, so a subset has every device at every address."""
-    uncovered = {name: expected_addresses(name) for name in STARTING}
-    while any(uncovered.values()):
-        yield (richest := max(uncovered, key=lambda name: len(uncovered[name])))
-        covered = uncovered.pop(richest)
-        uncovered = {name: addresses - covered for name, addresses in uncovered.items()}
-    yield from (pytest.param(name, marks=pytest.mark.exhaustive) for name in uncovered)
-
-
-@pytest.mark.parametrize("name", list(cases()))
+@pytest.mark.parametrize("name", STARTING)
+@pytest.mark.exhaustive
 async def test_a_started_vm_has_the_expected_addresses(host, name):
     machine, xml = runnable_xml(name, host, (await host.hypervisor.abilities()).version)
     await host.hypervisor.start(100, xml)

@@ -1,4 +1,4 @@
-"""The acceptance test on real corosync, libvirt and QEMU. CI runs the first test; the others run on request."""
+"""The acceptance test on real corosync, libvirt and QEMU."""
 
 import contextlib
 import os
@@ -11,11 +11,9 @@ from demo.visitor import Refused, eventually
 from lab import libvirt
 from lab.kernel import ip_batch
 from lab.power import watchdog_of, with_watchdogs
-from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 
-pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(900)]
-on_request = pytest.mark.exhaustive
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(900), pytest.mark.exhaustive]
 
 PATH = "/cluster/acceptance-test"
 RUN_S, SOON_S = 600, 180
@@ -24,7 +22,7 @@ RUN_S, SOON_S = 600, 180
 @pytest.fixture(scope="module")
 def hosts():
     """Each node has vmbr5, on a port of the switch that is named after the node."""
-    with hosts_with_libvirt(3 if EXHAUSTIVE else 2) as here:
+    with hosts_with_libvirt(3) as here:
         lab = lab_of(here)
         ip_batch(lab.switch, ["link add guests up type bridge mcast_snooping 0"])
         for node in lab.nodes:
@@ -102,7 +100,6 @@ def test_it_names_a_broken_bridge_and_a_broken_storage_and_passes_the_rest(hosts
     await_cleanup(hosts, before)
 
 
-@on_request
 def test_it_passes_beside_a_guest_and_its_backup(hosts):
     web = Machine(hosts.first, 100).create()
     web.ask("mine")
@@ -118,7 +115,6 @@ def test_it_passes_beside_a_guest_and_its_backup(hosts):
     assert web.ask() == ("mine", 1) and web.node.get("/nodes/alpha/storage/local/content", content="backup") == backups
 
 
-@on_request
 def test_it_finds_data_that_changes_on_the_storage(hosts):
     before, lab = traces(hosts), lab_of(hosts)
     hosts.first.post(PATH, nodes="alpha", storages="local")
@@ -136,7 +132,6 @@ def test_it_finds_data_that_changes_on_the_storage(hosts):
     await_cleanup(hosts, before)
 
 
-@on_request
 @pytest.mark.parametrize(("step", "task"), [("beta: Backup", "vzdump"), ("beta: Live migration", "qmigrate")])
 @pytest.mark.parametrize("victim", ["task", "alpha", "beta"])
 def test_an_interrupted_test_deletes_what_it_created(hosts, victim, step, task):
@@ -158,7 +153,6 @@ def test_an_interrupted_test_deletes_what_it_created(hosts, victim, step, task):
     await_cleanup(hosts, before)
 
 
-@on_request
 def test_a_node_with_a_guest_or_with_the_deciding_vote_is_not_reset(hosts):
     alpha, gamma = hosts.first, hosts["gamma"]
     idle = Machine(gamma, 101)
@@ -186,7 +180,6 @@ def await_release(hosts):
     eventually("the watchdog is released", lambda: not socket.exists(), SOON_S)
 
 
-@on_request
 @pytest.mark.parametrize(("is_there", "cause"), [(False, "No such file"), (True, "did not reset the host")])
 def test_a_watchdog_that_is_missing_or_does_not_reset_is_named(hosts, is_there, cause):
     before, pipe = traces(hosts), watchdog_of(lab_of(hosts), "gamma")
@@ -202,7 +195,6 @@ def test_a_watchdog_that_is_missing_or_does_not_reset_is_named(hosts, is_there, 
         await_release(hosts)
 
 
-@on_request
 def test_the_watchdog_resets_an_empty_node_and_the_guest_fails_over(hosts):
     before, lab, gamma = traces(hosts), lab_of(hosts), hosts["gamma"]
     with with_watchdogs(lab, ["gamma"]) as power:

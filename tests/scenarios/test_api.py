@@ -119,6 +119,7 @@ def test_no_ticket_is_left_lying_about(cluster: Visit) -> None:
     assert list(folder.iterdir()) == []
 
 
+@pytest.mark.exhaustive
 def test_answers_are_what_the_description_says_and_nothing_fails(cluster: Visit, tmp_path: Path) -> None:
     alpha = cluster["alpha"].sign_in()
     described = tmp_path / "openapi.json"

@@ -147,6 +147,7 @@ def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(
     assert web.node.get(f"{web.path}/interfaces") is None and not runs_on(hosts, web.vmid)
 
 
+@pytest.mark.exhaustive
 def test_pct_passes_the_environment_and_sets_the_owner_of_a_pulled_file(web: Container, tmp_path: Path) -> None:
     web.make()
     pct = ("env", "X=1", PCT, "--socket", web.node.socket, "exec", str(web.vmid))
@@ -158,6 +159,7 @@ def test_pct_passes_the_environment_and_sets_the_owner_of_a_pulled_file(web: Con
     eventually("its CPUs are listed", lambda: f"{web.vmid}: " in web.node.tool("pct", "cpusets"), SOON_S)
 
 
+@pytest.mark.exhaustive
 def test_closing_the_console_during_a_paste_does_not_stop_the_container(hosts: Visit, web: Container) -> None:
     web.make()
     for _ in range(5):
@@ -176,6 +178,7 @@ def test_a_large_paste_arrives_at_the_console(hosts: Visit, web: Container) -> N
             assert any(b"end-2" in each for each in output)
 
 
+@pytest.mark.exhaustive
 def test_its_bridge_and_mtu_change_while_it_runs_and_survive_its_own_reboot(hosts: Visit, web: Container) -> None:
     for words in ("link add vmbr8 up type bridge", "link set vmbr8 mtu 9000", "address add 10.98.0.1/24 dev vmbr8"):
         lab_of(hosts).output("alpha", ["ip", *words.split()])
@@ -235,6 +238,7 @@ def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(
     copy.pct("destroy", "--force", "--for-good")
 
 
+@pytest.mark.exhaustive
 def test_pct_measures_trims_checks_and_mounts_its_volumes(web: Container) -> None:
     node, root = web.make(mp0="local:0.0625,mp=/srv").node, f"/var/lib/lxc/{web.vmid}/rootfs"
 
@@ -335,6 +339,7 @@ def test_what_is_no_template_leaves_nothing(hosts: Visit, web: Container) -> Non
     assert not images(hosts, web.vmid) and web.node.get("/cluster/nextid", vmid=web.vmid)
 
 
+@pytest.mark.exhaustive
 def test_one_made_with_lxc_is_adopted_while_it_runs_and_given_back(hosts: Visit, web: Container) -> None:
     folder = lab_of(hosts).path("alpha", "/var/lib/lxc/old")
     containers.build_root(folder / "rootfs")
@@ -353,6 +358,7 @@ def test_one_made_with_lxc_is_adopted_while_it_runs_and_given_back(hosts: Visit,
     assert web.node.get("/nodes/alpha/foreign-guests") == [found] and (folder / "config").read_text().startswith(text)
 
 
+@pytest.mark.exhaustive
 def test_pveam_and_ansible_download_verified_templates(hosts, tmp_path):
     def sh(line):
         return hosts.first.tool(*line.split())
@@ -383,6 +389,7 @@ def test_pveam_and_ansible_download_verified_templates(hosts, tmp_path):
         assert [each.get("changed") for each in results] == [True, False, True, True], results
 
 
+@pytest.mark.exhaustive
 def test_a_playbook_makes_changes_starts_and_removes_one(hosts: Visit, web: Container) -> None:
     run, named = Ansible(hosts).run, {"vmid": web.vmid, "node": "alpha", "hostname": "played"}
     wanted = named | {"ostemplate": TEMPLATE, "disk": "local:1", "netif": {"net0": CARD}, "password": "correct horse"}
@@ -427,6 +434,7 @@ def test_a_daemon_killed_while_it_shuts_down_for_a_move_leaves_it_running_where_
     assert runs_on(hosts, web.vmid) == ["alpha"] and web.sh("ls /may") == "/may"
 
 
+@pytest.mark.exhaustive
 def test_its_firewall_holds_on_every_node_logs_and_is_cloned_with_it(hosts: Visit, web: Container) -> None:
     def tried(port: int, dest: str = "10.99.0.5", **more: int) -> str:
         return hosts.first.post(f"/nodes/{web.node.name}/firewall/try", dest=dest, dport=port, **more)

@@ -22,7 +22,7 @@ from tests.backup.restore_vm import disks, writer
 from tests.backup.restore_vm.processes import vms_of
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900), pytest.mark.exhaustive]
 
 
 class Backup:

@@ -194,6 +194,7 @@ def test_all_links_move_under_load_and_no_acknowledged_write_is_lost(
     assert addresses_in_use(whole) == former
 
 
+@pytest.mark.exhaustive
 def test_what_nobody_confirms_goes_back_in_time(whole: Office, tell: Callable[[str], None]) -> None:
     give_addresses(whole)
     former = addresses_in_use(whole)

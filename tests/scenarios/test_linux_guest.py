@@ -145,7 +145,11 @@ def test_the_image_boots_with_bios(unpacked):
 
 
 @pytest.mark.parametrize(
-    ("vmid", "machine_type", "options"), [(110, "pc", "efitype=4m,pre-enrolled-keys=1"), (111, "q35", "efitype=2m")]
+    ("vmid", "machine_type", "options"),
+    [
+        (110, "pc", "efitype=4m,pre-enrolled-keys=1"),
+        pytest.param(111, "q35", "efitype=2m", marks=pytest.mark.exhaustive),
+    ],
 )
 def test_the_firmware_runs_and_writes_its_boot_entries_to_a_blank_efi_disk(hosts, vmid, machine_type, options):
     node, machine = hosts.first, Machine(hosts.first, vmid)
@@ -158,7 +162,10 @@ def test_the_firmware_runs_and_writes_its_boot_entries_to_a_blank_efi_disk(hosts
     eventually("the disk has the entries", lambda: "BootOrder".encode("utf-16-le") in disk.read_bytes(), 60)
 
 
-@pytest.mark.parametrize(("vmid", "hardware", "key"), [(120, "compatible", "sata0"), (121, "original", "scsi0")])
+@pytest.mark.parametrize(
+    ("vmid", "hardware", "key"),
+    [(120, "compatible", "sata0"), pytest.param(121, "original", "scsi0", marks=pytest.mark.exhaustive)],
+)
 def test_an_imported_vm_boots_and_writes_without_virtio(hosts, tmp_path, vmid, hardware, key):
     """The cloud image's kernel lacks these drivers, so this is the guest that uses the BIOS."""
     path, machine = f"{LOCAL}/import/{vmid}.ova", Machine(hosts.first, vmid)
@@ -169,6 +176,7 @@ def test_an_imported_vm_boots_and_writes_without_virtio(hosts, tmp_path, vmid, h
     machine.do("status/stop")
 
 
+@pytest.mark.exhaustive
 def test_a_vm_with_a_tpm_resumes_from_saved_memory_and_its_clone_has_the_same_tpm(hosts):
     machine = Machine(hosts.first, 112).create(tpmstate0="local:1,version=v2.0")
     machine.ask("one")

@@ -12,7 +12,7 @@ from demo.sample_images import TEMPLATE, upload_placeholder
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Unverified HTTPS request")]
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Unverified HTTPS request"), pytest.mark.exhaustive]
 
 WEB: dict[str, Any] = {"node": "alpha", "name": "web"}
 

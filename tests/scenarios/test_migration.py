@@ -79,6 +79,7 @@ def test_a_machine_moves_by_its_plan_as_terraform_and_proxlb_ask(hosts: Visit, w
     has_lost_nothing(hosts, moved, before)
 
 
+@pytest.mark.exhaustive
 def test_it_changes_storage_takes_its_disc_along_and_is_moved_paused_by_ansible(hosts: Visit, web: Machine) -> None:
     guest.build(lab_of(hosts).path("alpha", f"{LOCAL}/template/iso/Win 11 (1).iso"))
     web.create(ide2="local:iso/Win 11 (1).iso,media=cdrom").ask("mine")
@@ -144,7 +145,8 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
     has_lost_nothing(hosts, web, before)
 
 
-@pytest.mark.parametrize("storage", ["local", "shared"] if EXHAUSTIVE else ["local"])
+@pytest.mark.parametrize("storage", ["local", "shared"])
+@pytest.mark.exhaustive
 def test_canceling_a_migration_that_is_stuck_in_its_final_pause_resumes_the_vm(
     hosts: Visit, web: Machine, storage: str
 ) -> None:
@@ -171,6 +173,7 @@ def test_the_guest_answers_pings_on_its_new_switch_port(hosts: Visit, web: Machi
         replies.await_more()
 
 
+@pytest.mark.exhaustive
 def test_closed_ports_fall_back_to_the_tunnel(hosts: Visit, web: Machine) -> None:
     before, _ = web.create(image=COUNTER).check()
     with filtered(hosts, "beta", f"{DATA_PORTS} drop"):
@@ -178,6 +181,7 @@ def test_closed_ports_fall_back_to_the_tunnel(hosts: Visit, web: Machine) -> Non
     has_lost_nothing(hosts, Machine(hosts["beta"], web.vmid), before)
 
 
+@pytest.mark.exhaustive
 def test_memory_and_disks_share_the_bandwidth_limit(hosts: Visit, web: Machine) -> None:
     """libvirt alone would send each disk at the full limit, and would spend minutes on the holes."""
     start_filled(hosts, web, "local", with_disk=True, scsi1="local:8,format=qcow2")

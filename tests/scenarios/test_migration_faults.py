@@ -1,6 +1,6 @@
 """A live migration that breaks ends with its cause and costs no running VM, on real corosync, libvirt and QEMU.
 
-With LAB_EVERY_KILL every fault strikes at every moment. With `-s`, each case prints how long the migration took to end.
+Every fault strikes at every moment. With `-s`, each case prints how long the migration took to end.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ import pytest
 from demo.machines import Machine, lab_of
 from demo.visitor import Visit, eventually
 from lab import faults, libvirt, processes, threads
-from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.migrations import (
     DATA_PORTS,
@@ -36,21 +35,19 @@ from tests.scenarios.migrations import (
     start_filled,
 )
 
-pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400), pytest.mark.exhaustive]
 
 FAULTS = (
     "reset", "reset with a hung target", "silent data", "silent node",
     "alpha relay", "beta relay", "alpha daemon", "beta daemon", "beta qemu",
 )  # fmt: skip
 MOMENTS = ("disks", "memory", "final pause")
-CASES = [("reset with a hung target", "memory"), ("beta relay", "final pause")]
-if EXHAUSTIVE:
-    CASES = [*itertools.product(FAULTS, MOMENTS)]
+CASES = [*itertools.product(FAULTS, MOMENTS)]
 
 
 @pytest.fixture(scope="module")
 def hosts() -> Iterator[Visit]:
-    with hosts_with_libvirt(3 if EXHAUSTIVE else 2) as here:
+    with hosts_with_libvirt(3) as here:
         yield here
 
 
@@ -95,7 +92,6 @@ def test_the_vm_runs_on_and_the_target_is_ended(hosts: Visit, vm: Machine, fault
     has_lost_nothing(hosts, moved, before)
 
 
-@pytest.mark.exhaustive
 def test_the_vm_survives_a_break_that_qemu_notices_after_the_daemon_has_died(hosts: Visit, vm: Machine) -> None:
     """With multifd, libvirt resets the migration's capabilities before its thread has ended, and QEMU aborts."""
     before, _ = start_filled(hosts, vm, "shared", with_disk=False)

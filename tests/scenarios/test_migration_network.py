@@ -115,6 +115,7 @@ def test_a_live_migration_uses_the_network_directly_and_through_the_tunnel(hosts
     vm.do("status/stop")
 
 
+@pytest.mark.exhaustive
 def test_a_silent_network_ends_a_live_migration_through_the_tunnel_with_its_cause(hosts):
     vm, disk = with_data(hosts)
     vm.do("status/start")
@@ -134,6 +135,7 @@ def test_a_silent_network_ends_a_live_migration_through_the_tunnel_with_its_caus
     vm.do("status/stop")
 
 
+@pytest.mark.exhaustive
 def test_the_estimate_an_offline_migration_and_its_iso_image_use_the_network(hosts):
     iso = f"{LOCAL}/template/iso/setup.iso"
     lab_of(hosts).path("alpha", iso).parent.mkdir(exist_ok=True)
@@ -149,6 +151,7 @@ def test_the_estimate_an_offline_migration_and_its_iso_image_use_the_network(hos
     assert digest(raw_disk(hosts, "alpha", vm.vmid)) == disk
 
 
+@pytest.mark.exhaustive
 def test_a_container_migrates_over_an_ipv6_network_of_one_call(hosts):
     hosts.first.put("/cluster/options", migration="network=10.77.0.0/24")
     box = Container(hosts.first, next(IDS)).make()
@@ -161,6 +164,7 @@ def test_a_container_migrates_over_an_ipv6_network_of_one_call(hosts):
     box.do("status/stop")
 
 
+@pytest.mark.exhaustive
 def test_replication_uses_its_own_network_or_the_migration_network(hosts):
     (vm, disk), job = with_data(hosts), "/nodes/alpha/replication/{}-0/schedule_now"
     with only_on(hosts, "link1"):
@@ -246,6 +250,7 @@ def test_the_limit_of_a_request_reaches_every_kind_of_copy(hosts):
         assert applied in task_log(guest, call, bwlimit=900000, **more)
 
 
+@pytest.mark.exhaustive
 def test_moves_clones_and_restores_keep_to_their_limits(hosts):
     """Each copies the payload, which takes a fraction of a second without a limit."""
     (vm, disk), alpha, limit = with_data(hosts), hosts.first, (PAYLOAD_MIB << 10) // 2

@@ -42,6 +42,7 @@ def broken(visit, cuts):
 
 
 @pytest.mark.browser
+@pytest.mark.exhaustive
 def test_a_withdrawal_is_shown_survives_a_reboot_and_ends_after_the_repair(three, visitor):
     page = at(visitor, three.visit, "beta", "/datacenter/cluster")
     with broken(three.visit, ONE_PAIR) as majority:

@@ -119,6 +119,7 @@ def test_linked_clones_run_on_other_nodes_and_migrate_live(web, hosts, ceph):
     assert moved.ask("moved") == ("moved", 2)
 
 
+@pytest.mark.exhaustive
 def test_a_disk_moves_onto_the_pool_and_back_under_a_running_vm(web, ceph):
     web.create(scsi0=f"local:0,import-from={IMAGE},format=qcow2,discard=on").ask("one")
     web.do("move_disk", disk="scsi0", storage="ceph", delete=1)
@@ -161,6 +162,7 @@ def test_every_new_qemu_process_gets_the_current_monitors(web, hosts, ceph):
         hosts.first.put("/storage/ceph", monhost=rbd_settings(ceph)["monhost"])
 
 
+@pytest.mark.exhaustive
 def test_a_live_move_that_would_fill_the_pool_is_refused(web, ceph):
     web.create(scsi1="local:16,format=qcow2").ask("one")
     upid = web.node.post(f"{web.path}/move_disk", disk="scsi1", storage="ceph")
@@ -170,6 +172,7 @@ def test_a_live_move_that_would_fill_the_pool_is_refused(web, ceph):
     web.do("move_disk", disk="scsi1", storage="ceph")
 
 
+@pytest.mark.exhaustive
 def test_a_local_disk_migrates_onto_the_pool_with_its_snapshots(web, hosts):
     web.create().ask("then")
     with pytest.raises(Refused, match="Move the disk first"):
@@ -199,6 +202,7 @@ def test_backups_are_incremental_and_restore_the_same_bytes(web, ceph):
     assert copy.ask() == ("one", 0)
 
 
+@pytest.mark.exhaustive
 def test_an_ova_and_a_vma_backup_arrive_on_the_pool(web, hosts, ceph):
     disk, other = hosts.state / "disk.raw", Machine(web.node, next(IDS))
     disk.write_bytes((os.urandom(5000) + bytes(100_000) + os.urandom(200_000)).ljust(4 * MIB, b"\0"))
@@ -209,6 +213,7 @@ def test_an_ova_and_a_vma_backup_arrive_on_the_pool(web, hosts, ceph):
         assert ceph.rbd("export", f"{POOL}/vm-{machine.vmid}-disk-0", "-") == disk.read_bytes()
 
 
+@pytest.mark.exhaustive
 def test_efi_tpm_and_cloud_init_volumes_on_the_pool_follow_their_vm(web, hosts, ceph):
     volumes = {"efidisk0": "ceph:1,efitype=4m", "tpmstate0": "ceph:1,version=v2.0", "ide2": "ceph:cloudinit"}
     on_ceph(web, bios="ovmf", machine="q35", memory=128, name="on-ceph", **volumes)
@@ -234,6 +239,7 @@ def test_the_api_reports_the_cluster_and_never_the_key(hosts, ceph):
     assert ceph.keys["client.quire"] not in str(alpha.get("/storage"))
 
 
+@pytest.mark.exhaustive
 def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph, visitor):
     ceph.add_pool("second")
     ceph.rbd("create", "--size", "8M", "second/vm-999-disk-0")
@@ -259,6 +265,7 @@ def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph,
     hosts.first.delete("/storage/second")
 
 
+@pytest.mark.exhaustive
 def test_calls_and_pages_name_the_storage_while_the_monitors_are_silent(web, hosts, ceph, visitor):
     def answer(path):
         try:

@@ -21,6 +21,7 @@ from demo.containers import Container
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import PVECM, Visit, Visited, eventually
 from lab import containers, libvirt
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -142,7 +143,7 @@ def test_a_slow_target_holds_no_write_up_and_the_backup_has_none_that_came_later
         assert restored_digests(alpha, back_up(web, storage="nas")["volid"]) == digests(web)
 
 
-@pytest.mark.parametrize("fault", ["full", "vanished", "silent", "killed daemon"])
+@pytest.mark.parametrize("fault", ["full", "killed daemon", *(["vanished", "silent"] if EXHAUSTIVE else [])])
 def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visited, fault: str) -> None:
     web = machine(alpha)
     with small_target(alpha, 64 if fault == "full" else 128):
@@ -199,6 +200,7 @@ def test_a_machine_starts_from_its_backup_at_once_and_stands_by_itself_afterward
     assert len(alpha.get("/nodes/alpha/storage/local/content", vmid=web.vmid)) == 2
 
 
+@pytest.mark.exhaustive
 def test_a_live_restore_of_several_disks_survives_a_crash_afterwards(alpha, host):
     web = Machine(alpha, next(IDS)).create(scsi1="local:0.0625")
     web.ask("one")
@@ -271,6 +273,7 @@ def test_a_container_comes_back_file_for_file_however_it_was_held_still(alpha: V
     assert box.sh("ls /sys/class/net") == "lo"  # what a container without cards has, as at its drill
 
 
+@pytest.mark.exhaustive
 def test_a_container_with_relative_mount_points_is_backed_up_and_restored(alpha: Visited) -> None:
     box = Container(alpha, next(IDS)).make(
         start=0, mp0="local:0.02,mp=srv/data,backup=1", mp1="local:0.02,mp=srv/data/inner,backup=1"

@@ -119,6 +119,7 @@ def test_a_machine_with_snapshots_moves_once_it_is_stopped_and_goes_back_to_them
     assert moved.ask() == ("then", 1)
 
 
+@pytest.mark.exhaustive
 def test_a_running_machine_with_a_raw_disk_is_cloned_as_well(web: Machine) -> None:
     web.create(scsi1="local:0.01,format=raw").ask("now")
     clone = Machine(web.node, next(IDS))
@@ -204,6 +205,7 @@ def test_a_machine_of_virt_install_is_adopted_while_it_runs_moved_and_given_back
     assert web.vmid not in [row["vmid"] for row in beta.get("/nodes/beta/qemu")]
 
 
+@pytest.mark.exhaustive
 def test_an_adopted_machine_that_is_converted_is_one_like_any_other(web: Machine, hosts: Visit) -> None:
     adopted(hosts, web, "old_mail")
     web.ask("mine")

@@ -1,4 +1,4 @@
-"""Migration over a replica, on real corosync, libvirt and QEMU. With LAB_EVERY_KILL: ten round trips, and more faults.
+"""Migration over a replica, on real corosync, libvirt and QEMU.
 
 The guest numbers the sectors of its first disk without pause. The tests write to its second disk through QEMU.
 """
@@ -19,17 +19,16 @@ from demo.containers import Container
 from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
 from lab import guest, libvirt, processes
-from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.migrations import RAM_MIB, is_receiving_memory, migrated, qemus, settled, strike
 from tests.scenarios.replicas import MIB, SOON_S, copy_now, image, job, kept, move_file
 
-pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(1200 if EXHAUSTIVE else 400)]
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(1200), pytest.mark.exhaustive]
 
 IDS = itertools.count(100)
-ROUND_TRIPS = 10 if EXHAUSTIVE else 1
+ROUND_TRIPS = 10
 SYSTEM, DATA, DATA_BYTES = "disk-0.qcow2", "disk-1.raw", 128 * MIB
-FAULTS = ["beta stall", *(["alpha daemon", "beta daemon", "beta qemu", "alpha task"] if EXHAUSTIVE else [])]
+FAULTS = ["beta stall", "alpha daemon", "beta daemon", "beta qemu", "alpha task"]
 
 
 class ReplicatedVm:
@@ -124,7 +123,7 @@ def assert_content(path: Path, model: bytearray) -> None:
 
 @pytest.fixture(scope="module")
 def hosts() -> Iterator[Visit]:
-    with hosts_with_libvirt(3 if EXHAUSTIVE else 2) as here:
+    with hosts_with_libvirt(3) as here:
         yield here
 
 
@@ -179,7 +178,6 @@ def test_a_failed_migration_leaves_the_vm_and_its_replica_intact(hosts: Visit, v
     assert vm.machine.check()[1] == 0
 
 
-@pytest.mark.exhaustive
 def test_removing_the_job_aborts_the_migration_with_that_reason(hosts: Visit, vm: ReplicatedVm) -> None:
     source, upid = qemus(hosts, vm.id), vm.begin_slow_migration()
     hosts.first.delete(f"/cluster/replication/{vm.id}-0")
@@ -188,7 +186,6 @@ def test_removing_the_job_aborts_the_migration_with_that_reason(hosts: Visit, vm
     vm.verify()
 
 
-@pytest.mark.exhaustive
 def test_firmware_volumes_and_an_unreplicated_disk_migrate_too(hosts: Visit, vm: ReplicatedVm) -> None:
     machine, extra = vm.machine, {"tpmstate0": "local:1,version=v2.0", "efidisk0": "local:1", "ide2": "local:cloudinit"}
     machine.do("status/stop")
@@ -205,7 +202,6 @@ def test_firmware_volumes_and_an_unreplicated_disk_migrate_too(hosts: Visit, vm:
     Machine(hosts["beta"], vm.id).migrate(hosts["alpha"]).do("status/resume")
 
 
-@pytest.mark.exhaustive
 def test_a_running_container_migrates_there_and_back(hosts: Visit) -> None:
     box = Container(hosts.first, next(IDS)).make()
     box.node.post("/cluster/replication", id=f"{box.vmid}-0", type="local", target="beta", schedule="2099-01-01")

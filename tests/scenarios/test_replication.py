@@ -123,6 +123,7 @@ def test_a_fault_in_the_middle_leaves_the_last_copy_and_the_machine_whole(
     web.do("status/resume")
 
 
+@pytest.mark.exhaustive
 def test_it_migrates_to_its_copy_and_is_started_from_the_next_one(hosts: Visit, web: Machine) -> None:
     web.node.put(f"/cluster/replication/{web.vmid}-0", disable=0)
     before, moved = log(web), web.migrate(hosts["beta"])

@@ -20,6 +20,7 @@ from demo import pages
 from demo.visitor import Visited, eventually
 from tests.browser.actions import sign_out
 from tests.browser.conftest import Visitor, browser, visitor
+from tests.cheap import EXHAUSTIVE
 from tests.datacenter.served import trusting, write_certificate
 from tests.packages.publisher import publishing, upload
 from tests.places import own_port
@@ -94,7 +95,7 @@ def _listens(process: subprocess.Popen[bytes], port: int, folder: Path) -> bool:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-@pytest.mark.parametrize("program", ["nginx", "caddy", "haproxy"])
+@pytest.mark.parametrize("program", ["nginx", "caddy", "haproxy"] if EXHAUSTIVE else ["nginx"])
 def test_pages_live_and_take_changes_behind_a_proxy(
     program: str, node: Visited, tmp_path: Path, visitor: Visitor
 ) -> None:

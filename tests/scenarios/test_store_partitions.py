@@ -23,7 +23,7 @@ from tests.scenarios.healing import TOGETHER_S, await_write, epoch_of, watch_hea
 from tests.scenarios.load import FAILED, OK, PAUSE_S, UNKNOWN, Load
 from tests.scenarios.office import NAMES, Office
 
-ROUNDS, FLAPPING_S = (20, 30.0) if EXHAUSTIVE else (6, 15.0)
+ROUNDS, FLAPPING_S = (20, 30.0) if EXHAUSTIVE else (3, 10.0)
 SEED = 7
 CUT_S = (0.2, 4.0)  # some cuts are over before anybody has noticed, most are not
 FLAP_S = (0.5, 3.0)

@@ -198,6 +198,7 @@ def test_a_set_up_that_fails_leaves_everything_as_it_was_and_the_next_one_succee
 
 
 @pytest.mark.browser
+@pytest.mark.exhaustive
 def test_a_witness_is_advised_set_up_watched_and_removed_in_the_browser(site: Site, visitor: Visitor) -> None:  # noqa: F811
     page = visitor("about:blank")
     pages.sign_in(page, site.alpha.sign_in().url, site.visit.user, site.visit.password)

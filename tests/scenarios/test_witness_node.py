@@ -123,6 +123,7 @@ def test_a_is_cut_off_and_b_takes_over(trio):
         assert not trio.qemu(a)
 
 
+@pytest.mark.exhaustive
 def test_a_dies_b_takes_over_writes_and_dies_and_a_returns_with_everything(trio):
     a, b = trio.roles()
     for name in (a, b):
@@ -136,6 +137,7 @@ def test_a_dies_b_takes_over_writes_and_dies_and_a_returns_with_everything(trio)
     assert trio.has(a, "without-a")
 
 
+@pytest.mark.exhaustive
 def test_only_the_link_between_a_and_b_breaks_and_the_vm_keeps_running(trio):
     a, b = trio.roles()
     qemu = trio.qemu(a)
@@ -146,6 +148,7 @@ def test_only_the_link_between_a_and_b_breaks_and_the_vm_keeps_running(trio):
     partitions.repair(trio.visit)
 
 
+@pytest.mark.exhaustive
 def test_the_witness_dies_and_the_vm_keeps_running(trio):
     a, b = trio.roles()
     qemu = trio.qemu(a)
@@ -165,6 +168,7 @@ def test_the_witness_loses_its_store_and_receives_it_again(trio):
     assert trio.qemu(a) == qemu and [row["node"] for row in trio[W].get("/nodes") if "witness" in row] == [W]
 
 
+@pytest.mark.exhaustive
 def test_all_lose_power_and_two_continue(trio):
     a, _ = trio.roles()
     trio.cut_power(NAMES)

@@ -79,6 +79,7 @@ def check_no_orphans(hosts):
     assert own == {f"client.{hosts.first.get(f'/storage/{ceph.POOL}')['username']}"}
 
 
+@pytest.mark.exhaustive
 def test_the_wizard_deploys_ceph_although_daemons_are_killed(hosts, visitor):
     page = at(visitor, hosts, "gamma", "/datacenter/ceph")
     with daemons_killed(hosts):
@@ -93,6 +94,7 @@ def test_every_node_reports_what_ceph_reports(hosts, tools):
     check_summary(hosts, tools)
 
 
+@pytest.mark.exhaustive
 def test_ansible_manages_osds_and_pools(hosts, tools):
     wait("Ceph is clean", tools.is_clean)
     playbooks.check_osd(hosts, tools, "beta", SPARE_DISK)
@@ -105,6 +107,7 @@ def test_ansible_manages_monitors_managers_and_metadata_servers(hosts, tools):
     playbooks.check_services(hosts, "gamma")
 
 
+@pytest.mark.exhaustive
 def test_a_vm_keeps_writing_through_maintenance(hosts, tools, writer):
     alpha, beta = hosts.first, hosts["beta"]
     writer.writes_on("alpha")
@@ -126,6 +129,7 @@ def test_a_vm_keeps_writing_through_maintenance(hosts, tools, writer):
     writer.verify()
 
 
+@pytest.mark.exhaustive
 def test_a_vm_keeps_writing_while_a_dead_disk_is_replaced(hosts, tools, writer, visitor):
     page, (old,) = at(visitor, hosts, "beta", "/datacenter/ceph"), volumes_of(hosts, "gamma")
     wait("Ceph is clean", tools.is_clean)
