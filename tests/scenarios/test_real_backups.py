@@ -143,7 +143,7 @@ def test_a_slow_target_holds_no_write_up_and_the_backup_has_none_that_came_later
         assert restored_digests(alpha, back_up(web, storage="nas")["volid"]) == digests(web)
 
 
-@pytest.mark.parametrize("fault", ["full", "killed daemon", *(["vanished", "silent"] if EXHAUSTIVE else [])])
+@pytest.mark.parametrize("fault", ["full", *(["vanished", "silent"] if EXHAUSTIVE else []), "killed daemon"])
 def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visited, fault: str) -> None:
     web = machine(alpha)
     with small_target(alpha, 64 if fault == "full" else 128):

@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from cluster.availability import status
 from cluster.ceph import config as ceph
 from cluster.errors import Conflict
-from cluster.formats import ceph_conf
 from cluster.guests import adoption
 from cluster.guests.config import parse
 from cluster.membership import references
@@ -51,7 +50,7 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
     needed |= {sdn.RUNNING, CLUSTER_RULES}  # not imported, but the plan names the guests that depend on them
     needed.add(status.PATH)  # not imported either; it shows whether a former cluster may have the same guests
     if any(head.startswith(("rbd:", "cephfs:")) for head in used):
-        needed |= {ceph_conf.PATH, ceph.DEPLOYMENT, lockout.PATH}
+        needed |= {ceph.CONF, ceph.DEPLOYMENT, lockout.PATH}
     for path, data in own.items():
         rule = declaration_of(path).join
         if path in needed or rule is Join.MAPPINGS or (rule is Join.WITH_GUEST and guest_of(path) in ids):

@@ -13,7 +13,6 @@ from cluster.backup import record
 from cluster.ceph import config as ceph
 from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.devices import mappings
-from cluster.formats import ceph_conf
 from cluster.formats.sections import read_property
 from cluster.guests import unfinished
 from cluster.guests.config import parse, render
@@ -173,7 +172,7 @@ class _Planning:
         """A Ceph storage that relies on this node's ceph.conf must not follow another Ceph cluster's.
 
         On the same Ceph, a `monhost` would hide from the ownership check that two storages have the same volumes."""
-        if storage.properties.get("monhost") or self._has_same_ceph or self._is_identical(ceph_conf.PATH):
+        if storage.properties.get("monhost") or self._has_same_ceph or self._is_identical(ceph.CONF):
             return {}
         monitors = secrets.with_secrets(storage, self._own.get, "").properties.get("monhost")
         return {"monhost": monitors} if monitors else {}
