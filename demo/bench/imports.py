@@ -54,7 +54,7 @@ def _measure(node: Visited, folder: Path, mib: int) -> Readings:
     restore = {"archive": f"bench:backup/{backup.name}", "storage": "bench"}
     ova = {"scsi0": "bench:0,format=raw,import-from=bench:import/web.ova/web_disk.vmdk"}
     for name, goal, parameters, peer in (
-        (".vma.zst", 1 / 0.8, restore, ["zstd", "-qd", str(backup), "-o"]),
+        (".vma.zst", 1 / 0.85, restore, ["zstd", "-qd", str(backup), "-o"]),
         ("OVA", 1.2, ova, ["qemu-img", "convert", "-O", "raw", f"{folder}/import/{VMDK}"]),
     ):
         rounds = [(*_create(node, parameters), _peer_s(peer, output)) for _ in range(ROUNDS_BY_MIB[mib])]

@@ -11,7 +11,8 @@ import mmap
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import IO
+from io import BufferedIOBase
+from typing import IO, cast
 
 from cluster.errors import InvalidInput
 
@@ -20,7 +21,7 @@ HEADER_BYTES_MAX, DISK_BYTES_MAX = 8 << 20, 256 << 40
 _HEADER = struct.Struct(">4sI16s8x16xIII1984x1024s1024s4x8192s")
 _DEVICE, _EXTENT, _ENTRY = struct.Struct(">I4xQ16x"), struct.Struct(">4s2xH16s16x472s"), struct.Struct(">HxBI")
 _HEADER_MD5, _EXTENT_MD5 = 32, 24
-_FULL = 0xFFFF
+_FULL, _RUN_BYTES = 0xFFFF, 8 * CLUSTER
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +63,10 @@ def read_header(stream: IO[bytes]) -> Header:
 
 
 def read_data(stream: IO[bytes], header: Header) -> Iterator[tuple[int, int, memoryview]]:
-    """Yields a device number, an offset and the bytes there. All other bytes are zeros. Raises InvalidInput."""
+    """Yields a device number, an offset and the bytes there, which are valid until the next item.
+
+    All other bytes are zeros. Raises InvalidInput."""
+    buffer = memoryview(bytearray(_RUN_BYTES + CLUSTER))  # new memory for each run would cost more than the copy
     counts = {number: -(-size // CLUSTER) for number, (_, size) in header.devices.items()}
     # One bit for each cluster. A mapping takes memory only where it is written.
     seen = {number: mmap.mmap(-1, count // 8 + 1) for number, count in counts.items()}
@@ -82,7 +86,9 @@ def read_data(stream: IO[bytes], header: Header) -> Iterator[tuple[int, int, mem
             seen[device][cluster >> 3] |= 1 << (cluster & 7)
         missing -= len(entries)
         for device, offset, length in _runs(entries):
-            if data := memoryview(_exactly(stream, length))[: max(header.devices[device][1] - offset, 0)]:
+            if cast(BufferedIOBase, stream).readinto(buffer[:length]) < length:
+                raise _damaged("it ends too early")
+            if data := buffer[: min(length, max(header.devices[device][1] - offset, 0))]:
                 yield device, offset, data
     if missing:
         raise _damaged(f"{missing} clusters are missing")
@@ -97,7 +103,7 @@ def _runs(entries: list[tuple[int, int, int]]) -> list[list[int]]:
         )
         for start, length in parts:
             offset, last = cluster * CLUSTER + start, runs[-1] if runs else [0, 0, 0]
-            if last[0] == device and last[1] + last[2] == offset and last[2] < 8 * CLUSTER:
+            if last[0] == device and last[1] + last[2] == offset and last[2] < _RUN_BYTES:
                 last[2] += length
             else:
                 runs.append([device, offset, length])
