@@ -20,10 +20,10 @@ from demo.bench.ui import Line
 from demo.machines import furnish, lab_of
 from demo.noise import noise
 from demo.visitor import Visit, eventually, visit
-from lab import libvirt, power
+from lab import power
 from lab.kernel import LabError
 
-ROUNDS, VMID = 3, 100
+ROUNDS, VMID, PEERS_DOMAIN = 3, 100, "pacemaker-guest"
 RESOURCES = """<resources>
 <primitive id="guest" class="ocf" provider="heartbeat" type="VirtualDomain">
 <instance_attributes id="g"><nvpair id="g1" name="config" value="{xml}"/>
@@ -87,9 +87,10 @@ def _counts(here: Visit, name: str) -> bool:
 
 
 def _hand_to_pacemaker(here: Visit) -> None:
-    """The very machine that Quire ran."""
+    """The same VM under another name: Quire pauses its own VMs on any node but their owner."""
     lab, name = lab_of(here), eventually("the guest runs", lambda: runs_on(here.first, VMID), SOON_S)
-    (here.state / "guest.xml").write_text(lab.output(name, ["virsh", "dumpxml", "--migratable", f"quire-{VMID}"]))
+    xml = lab.output(name, ["virsh", "dumpxml", "--migratable", f"quire-{VMID}"])
+    (here.state / "guest.xml").write_text(xml.replace(f"<name>quire-{VMID}<", f"<name>{PEERS_DOMAIN}<"))
     here.first.delete(f"/cluster/ha/resources/{VMID}")
     time.sleep(2)
     lab.output(name, ["virsh", "destroy", f"quire-{VMID}"])
@@ -117,4 +118,5 @@ def _start_pacemaker(here: Visit) -> None:
 def _pacemakers_node(here: Visit) -> str:
     lab = lab_of(here)
     is_at_rest = "S_IDLE" in lab.output("alpha", ["crmadmin", "-S", lab.output("alpha", ["crmadmin", "-qD"]).strip()])
-    return next((name for name in here.nodes if is_at_rest and libvirt.machines(lab, name)), "")
+    running = (name for name in here.nodes if f"guest={PEERS_DOMAIN}," in " ".join(lab.processes(name).values()))
+    return next(running, "") if is_at_rest else ""
