@@ -214,7 +214,9 @@ class NodeState:
     clock_apart_s: int = 0
     trends: Trends = Trends()
     storages: tuple[StorageState, ...] = ()
-    machines: tuple[MachineState, ...] = ()
+    machines: tuple[MachineState, ...] = ()  # in ID order
+    running_guests: int = 0  # these two count `machines`, also where those are left out
+    paused_guests: int = 0
     no_machines: str = ""  # why this node runs none, in a sentence
     emulates: bool = False  # it has no KVM that works
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for

@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import os
 
+import django
 from channels.routing import ProtocolTypeRouter
-from django.core.asgi import get_asgi_application
+
+from datacenter.handler import Handler
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "datacenter.settings")
-pages = get_asgi_application()
+django.setup(set_prefix=False)
+pages = Handler()
 
 from datacenter.assets import StaticFiles  # noqa: E402  (needs the settings)
 from datacenter.routing import sockets  # noqa: E402  (needs the app registry)

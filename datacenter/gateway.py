@@ -7,7 +7,7 @@ Knows the socket's path and the bound on a call, and nothing of what a request m
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
 from pathlib import Path
@@ -18,7 +18,7 @@ from django.conf import settings
 from cluster.control.client import Client
 from cluster.control.line import Line
 from cluster.control.request import Request
-from cluster.control.responses import R
+from cluster.control.responses import R, Stamp
 from cluster.secret import Secret
 
 # The daemon makes guessers wait their turn; whoever waits longer is told to come again.
@@ -54,6 +54,12 @@ async def for_command(socket: Path) -> AsyncIterator[Exchanges]:
         await connection.close()
 
 
+def stamp() -> Stamp:
+    """As of the daemon's latest response. Empty if there is none."""
+    command = _command.get()
+    return (client() if command is None else command[0]).stamp
+
+
 async def line(request: Request) -> Line:
     """A line that the daemon opens, a console's say. Raises as `call`."""
     by = shown_by.get() if getattr(request, "user", None) is not None else None
@@ -69,3 +75,12 @@ async def call(request: Request[R], timeout_s: float | None = None) -> R:
         return response
     by = shown_by.get() if getattr(request, "user", None) is not None else None
     return await client().call(request, timeout_s or settings.QUIRE_CALL_TIMEOUT_S, by)
+
+
+async def together(*works: Awaitable[Any]) -> list[Any]:
+    """Runs independent requests concurrently, so that they share one round trip. Raises the first one's error."""
+    results = await asyncio.gather(*works, return_exceptions=True)
+    for result in results:
+        if isinstance(result, BaseException):
+            raise result
+    return results

@@ -39,15 +39,12 @@ class MonotonicReadsMiddleware(AsyncMiddleware):
         except QuireError as error:
             return self._not_yet(request, error)
         response = await self.get_response(request)
-        if response.status_code >= 400:
+        point = gateway.stamp().point  # no older than anything that this request has read or written
+        if response.status_code >= 400 or not point:
             return response
-        try:
-            told = await gateway.call(StorePoint())
-        except QuireError:
-            return response  # the answer stands; the session's point stays what it was
-        response.headers[HEADER] = told["point"]
+        response.headers[HEADER] = point
         if request.path.startswith(CONFIG):  # in the API's answers a cookie makes some clients lose their ticket's
-            response.set_cookie(COOKIE, told["point"], secure=True, httponly=True, samesite="Strict")
+            response.set_cookie(COOKIE, point, secure=True, httponly=True, samesite="Strict")
         return response
 
     def _wanted(self, request: Any) -> StorePoint:

@@ -35,9 +35,9 @@ from datacenter.web.compression import HOLDS_NO_SECRET
 TASKS_SHOWN = 25
 
 
-async def load_snapshot() -> Snapshot:
-    """All a page needs to know of the cluster. Raises what the daemon raises."""
-    return parse_status(await gateway.call(Status()))
+async def load_snapshot(*, states_of: int | None = None) -> Snapshot:
+    """The cluster's state. It has no guest's state, except that of `states_of`, which may be `EVERY_GUEST`."""
+    return parse_status(await gateway.call(Status(states_of)))
 
 
 def cluster_context(snapshot: Snapshot) -> dict[str, Any]:

@@ -46,6 +46,7 @@ from datacenter.updates import views as updates
 from datacenter.what_if import views as ahead
 
 urlpatterns = [
+    path("api2/", include("datacenter.api.urls")),  # first, because Django tries the patterns in order
     path("", consoles.home, name="home"),
     path("live", upgrade_required),
     path("datacenter/what-if", ahead.what_if_page, name="what-if"),
@@ -143,7 +144,6 @@ urlpatterns = [
     path("", include("datacenter.help.urls")),
     path("favicon.ico", session.favicon),
     path("metrics", metrics, name="metrics"),
-    path("api2/", include("datacenter.api.urls")),
     path("peer/", include("datacenter.peers.urls")),
 ]
 

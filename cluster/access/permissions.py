@@ -11,12 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.privileges import LISTED_PATHS, NO_ACCESS, PRIVILEGES
 from cluster.access.user_cfg import UserConfig
 
 KEPT_MAX = 1 << 16
+ANY_GUEST = "/vms/:"  # no ACL entry or pool can name it, because a colon separates the fields of user.cfg
 
 # Privilege (or role) → does it hold below the path as well?
 Held = dict[str, bool]
@@ -32,8 +34,7 @@ class Grant:
     propagate: bool
 
 
-@dataclass(frozen=True, slots=True)
-class Place:
+class Place(NamedTuple):
     """What decides on a path: the nearest path from it upwards that has entries, whether that is one above it, and the
     pools it is a member of. Twenty thousand guests of one pool are one place."""
 
@@ -63,13 +64,14 @@ class Permissions:
         for name, group in sorted(config.groups.items()):
             for user in group.users:
                 self._groups.setdefault(user, []).append(name)
-        self._pools: dict[str, tuple[str, ...]] = {}
+        self.pools: dict[str, tuple[str, ...]] = {}
         for name, pool in sorted(config.pools.items()):
             for member in (*(f"/vms/{each}" for each in pool.guests), *(f"/storage/{each}" for each in pool.storages)):
-                self._pools[member] = (*self._pools.get(member, ()), name)
+                self.pools[member] = (*self.pools.get(member, ()), name)
         self._places: dict[str, Place] = {}
         self._kept: dict[tuple[str, Place], Held] = {}
         self._alike: list[list[str]] = []
+        self._on_every_guest: dict[str, frozenset[str]] = {}
 
     def groups_of(self, user: str) -> list[str]:
         return self._groups.get(user, [])
@@ -77,6 +79,18 @@ class Permissions:
     def held(self, auth_id: str, path: str) -> Held:
         """The privileges of a user or token on a path, and whether each holds below. Empty for who is not known."""
         return self._held(auth_id, self.place(path))
+
+    def held_on_every_guest(self, auth_id: str) -> frozenset[str]:
+        """Also on the IDs that have no guest yet."""
+        if auth_id not in self._on_every_guest:
+            if len(self._on_every_guest) >= KEPT_MAX:
+                self._on_every_guest.clear()
+            common = set(self.held(auth_id, ANY_GUEST))
+            for paths in self.alike() if common else ():
+                if guest := next((each for each in paths if each.startswith("/vms/")), None):
+                    common.intersection_update(self.held(auth_id, guest))
+            self._on_every_guest[auth_id] = frozenset(common)
+        return self._on_every_guest[auth_id]
 
     def roles(self, auth_id: str, path: str) -> Held:
         """The roles given on a path or above it, those of pools apart: to this user, or this token without its user.
@@ -100,14 +114,14 @@ class Permissions:
 
     def pool_members(self) -> list[str]:
         """The paths of the guests and storages that are in a pool."""
-        return list(self._pools)
+        return list(self.pools)
 
     def alike(self) -> list[list[str]]:
         """Every path on which somebody may hold something else than above it, members of pools among them; those
         together on which everybody holds the same."""
         if not self._alike:
             places: dict[Place, list[str]] = {}
-            for path in sorted({*LISTED_PATHS, *self.paths(), *self._pools}):
+            for path in sorted({*LISTED_PATHS, *self.paths(), *self.pools}):
                 places.setdefault(self.place(path), []).append(path)
             self._alike = list(places.values())
         return self._alike
@@ -123,7 +137,7 @@ class Permissions:
                 self._places.clear()
             chain = list(levels(path))
             nearest = next((level for level in reversed(chain) if level in self._config.lists), "/")
-            self._places[path] = Place(nearest, nearest != chain[-1], self._pools.get(chain[-1], ()))
+            self._places[path] = Place(nearest, nearest != chain[-1], self.pools.get(chain[-1], ()))
         return self._places[path]
 
     def _held(self, auth_id: str, place: Place) -> Held:

@@ -109,8 +109,11 @@ class CheckToken(Request[Identity], tag="access.check-token"):
 
 
 class HeldRights(Request[Privileges], tag="access.held"):
+    """With `every_guest`, the privileges that hold on all guests, whatever `path` is."""
+
     user: str
     path: str
+    every_guest: bool = False
 
 
 class Permissions(Request[list[PathPrivileges]], tag="access.permissions"):

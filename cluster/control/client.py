@@ -18,7 +18,7 @@ from cluster.control.blocking import CALL_TIMEOUT_S, BlockingClient, lost, unfin
 from cluster.control.framing import HEADER, Deframer
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.control.request import Request
-from cluster.control.responses import R, decode
+from cluster.control.responses import R, Stamp, decode
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
@@ -37,6 +37,11 @@ class Client:
         self._connection: _Connection | None = None
         self._connecting = asyncio.Lock()
         self._places = asyncio.Semaphore(CALLS_MAX)
+
+    @property
+    def stamp(self) -> Stamp:
+        """That of the latest result. Empty while there is no connection."""
+        return Stamp() if self._connection is None or self._connection.gone else self._connection.stamp
 
     async def call(self, request: Request[R], timeout_s: float = CALL_TIMEOUT_S, by: Secret | None = None) -> R:
         """`by` is the user's ticket or token. Raises the daemon's `QuireError`, or `Unavailable` if it is down or too
@@ -113,6 +118,7 @@ class _Connection(asyncio.Protocol):
 
     def __init__(self, path: str) -> None:
         self.gone = False
+        self.stamp = Stamp()
         self._path = path
         self._deframer = Deframer()
         self._calls: dict[int, asyncio.Future[Any]] = {}
@@ -175,6 +181,7 @@ class _Connection(asyncio.Protocol):
         elif response.result is msgspec.UNSET:
             future.set_exception(InvalidInput("The daemon answered a call with a stream; subscribe to it instead."))
         else:
+            self.stamp = response.stamp
             future.set_result(response.result)
 
 

@@ -21,6 +21,7 @@ from cluster.control import protocol
 from cluster.control.framing import Deframer
 from cluster.control.line import Line
 from cluster.control.request import Request
+from cluster.control.responses import Stamp
 from cluster.deadline import time_limit, time_limit_at
 from cluster.disk_space import disk_fault
 from cluster.errors import Busy, InvalidInput, OutcomeUnknown, QuireError, Unavailable
@@ -55,6 +56,7 @@ class Handlers:
     timeout_s: float
     admit: Admission
     lines: Mapping[type[Request], LineHandler] = field(default_factory=dict)
+    stamp: Callable[[], Stamp] | None = None
 
 
 class Conversation:
@@ -164,7 +166,8 @@ class Conversation:
             if type(request) in self._handlers.lines:
                 await self._open_line(number, request, method)
                 return
-            frame = protocol.result_frame(number, await self._answer(request, method))
+            result, stamp = await self._answer(request, method), self._handlers.stamp
+            frame = protocol.result_frame(number, result, stamp() if stamp else None)
         except QuireError as error:
             frame = protocol.error_frame(number, error)
         except Exception as error:
@@ -200,15 +203,12 @@ class Conversation:
             raise OutcomeUnknown(sentence, request_id) if request_id else Unavailable(sentence) from None
 
     async def _send(self, frame: bytes) -> None:
-        """Disconnects a client that stops reading."""
-        if not self._sending.locked():
-            self._writer.write(frame)
-            if not self._writer.transport.get_write_buffer_size():
-                return  # the kernel took it all, as it nearly always does
-            frame = b""
+        """Frames leave in order, so that no stamp follows a newer one. Disconnects a client that stops reading."""
+        self._writer.write(frame)
+        if not self._writer.transport.get_write_buffer_size():
+            return  # the kernel took it all, as it nearly always does
         try:
             async with time_limit(FRAME_TIMEOUT_S), self._sending:
-                self._writer.write(frame)
                 await self._writer.drain()
         except (OSError, TimeoutError):
             self._writer.transport.abort()

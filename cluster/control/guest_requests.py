@@ -157,9 +157,12 @@ class UnmanagedGuest(TypedDict):
 
 
 class Guests(Request[list[GuestStatus]], tag="guests"):
-    """The guests that `user` may audit, in ID order."""
+    """The guests that `user` may audit, in ID order. `vmid`, `node` and `type` narrow the list."""
 
     user: str = "root@pam"
+    vmid: int = 0
+    node: str = ""
+    type: str = ""
 
 
 class VmStatusDetails(Request[list[VmDetailsRow]], tag="guest.details"):
@@ -189,6 +192,7 @@ class GuestConfig(Request[StoredConfig], tag="guest.config"):
     vmid: int
     snapshot: str = ""
     user: str = "root@pam"
+    type: str = ""  # if given, a guest of the other type is not found
 
 
 class GuestSnapshots(Request[list[Snapshot]], tag="guest.snapshots"):
@@ -239,6 +243,7 @@ class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
     background: bool = False
     user: str = "root@pam"
     skip_lock: bool = False
+    type: str = ""  # as in `GuestConfig`
 
 
 class DestroyGuest(Request[TaskStarted], tag="guest.destroy"):

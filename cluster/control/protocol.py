@@ -1,8 +1,8 @@
 """The messages of the control socket. No I/O.
 
 A client sends `{id, request}`, optionally with the user's ticket or token in `by`, or `{id, cancel: true}`. The daemon
-returns `{id, result}`, `{id, error}`, or for a stream several `{id, item}` and then `{id, end: true}`. The client
-counts IDs from 1; 0 refers to the connection. A cancelled ID gets no further message.
+returns `{id, result, stamp}`, `{id, error}`, or for a stream several `{id, item}` and then `{id, end: true}`. The
+client counts IDs from 1; 0 refers to the connection. A cancelled ID gets no further message.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from cluster import codec, control
 from cluster.control import failures
 from cluster.control.framing import FRAME_SIZE_MAX, frame
 from cluster.control.request import Request
+from cluster.control.responses import Stamp
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret, hidden, revealed
 
@@ -42,13 +43,14 @@ class Envelope(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Response(msgspec.Struct):
-    """Exactly one of the four is set."""
+    """Exactly one of `result`, `error`, `item` and `end` is set."""
 
     id: int
     result: Any = msgspec.UNSET
     error: Any = msgspec.UNSET
     item: Any = msgspec.UNSET
     end: bool = False
+    stamp: Stamp = Stamp()
 
 
 def _subclasses(root: type[Request]) -> Iterator[type[Request]]:
@@ -123,8 +125,9 @@ def read_request(raw: msgspec.Raw) -> Request:
         raise InvalidInput("The request cannot be read.") from None
 
 
-def result_frame(number: int, result: Any) -> bytes:
-    return frame(codec.pack_msgpack({"id": number, "result": result}, FRAME_SIZE_MAX))
+def result_frame(number: int, result: Any, stamp: Stamp | None = None) -> bytes:
+    message = {"id": number, "result": result, "stamp": stamp} if stamp else {"id": number, "result": result}
+    return frame(codec.pack_msgpack(message, FRAME_SIZE_MAX))
 
 
 def item_frame(number: int, item: Any) -> bytes:

@@ -17,6 +17,13 @@ class TaskStarted(TypedDict):
     upid: str
 
 
+class Stamp(msgspec.Struct, frozen=True, array_like=True):
+    """The daemon's node and the commit point of its store. They come with every result, to save a request for each."""
+
+    node: str = ""
+    point: str = ""
+
+
 @cache
 def response_type(kind: type[Request]) -> Any:
     """The `R` of `class Kind(Request[R])`; Any if it declares none."""

@@ -12,12 +12,13 @@ import os
 import socket
 import stat
 import struct
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 
 from cluster.control import protocol
 from cluster.control.conversation import Admission, Conversation, Handler, Handlers, LineHandler, StreamHandler
 from cluster.control.request import Request
+from cluster.control.responses import Stamp
 from cluster.deadline import time_limit
 from cluster.errors import Busy, Conflict, Forbidden, QuireError, Unavailable
 
@@ -52,9 +53,12 @@ class ControlServer:
         request_timeout_s: float = REQUEST_TIMEOUT_S,
         admit: Admission,
         lines: Mapping[type[Request], LineHandler] | None = None,
+        stamp: Callable[[], Stamp] | None = None,
     ) -> None:
         self.path = Path(path)
-        self._handlers = Handlers(dict(handlers), dict(streams or {}), request_timeout_s, admit, dict(lines or {}))
+        self._handlers = Handlers(
+            dict(handlers), dict(streams or {}), request_timeout_s, admit, dict(lines or {}), stamp
+        )
         self._trusted_uids = frozenset({0, os.geteuid()})
         self._allowed_uids = self._trusted_uids | frozenset(allowed_uids)
         self._group_id = group_id

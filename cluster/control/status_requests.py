@@ -8,6 +8,8 @@ from typing import Any, TypedDict
 from cluster.control.request import Request
 from cluster.version import ApiVersion
 
+EVERY_GUEST = 0
+
 
 class Snapshot(TypedDict):
     number: int  # of the last change that it includes
@@ -20,12 +22,18 @@ class KeyValue(TypedDict):
     data: bytes
 
 
-class Version(Request[ApiVersion], tag="version"):
+class NodeVersion(ApiVersion, total=False):
+    console: str  # the datacenter option, as stored
+
+
+class Version(Request[NodeVersion], tag="version"):
     pass
 
 
 class Status(Request[Snapshot], tag="status"):
-    pass
+    """The nodes' `machines` have the state of the guest `states_of`, or of `EVERY_GUEST`. By default they are empty."""
+
+    states_of: int | None = None
 
 
 class Subscribe(Request[AsyncGenerator[Mapping[str, object], None]], tag="subscribe"):

@@ -28,7 +28,7 @@ _VARIABLE = "lxc.environment.runtime"  # a line for each part of `env`, which ha
 _PENDING = {Kind.MACHINE: "PENDING", Kind.CONTAINER: "pve:pending"}
 _LARGE_BYTES = 16 << 10
 _UNESCAPED = "\n" + "".join(char for char in map(chr, range(32, 127)) if char not in "%:")
-_CODE_PAGE = "cp1252"
+CODE_PAGE = "cp1252"
 _REPLACEMENT = "\N{REPLACEMENT CHARACTER}"
 
 
@@ -91,7 +91,7 @@ def _parse(data: bytes, kind: Kind) -> GuestConfig:
     config = GuestConfig(kind)
     section: _Section | None = _Section(config, "", config.main)
     stored = data.splitlines()
-    for number, text in enumerate(read_text(data, _CODE_PAGE).lines, 1):
+    for number, text in enumerate(read_text(data, CODE_PAGE).lines, 1):
         line = text.strip()
         if not line:
             continue
@@ -119,7 +119,7 @@ def _parse(data: bytes, kind: Kind) -> GuestConfig:
 def _bytes_of(text: str, stored: list[bytes], number: int) -> bytes:
     """A line as the file holds it. Only a line of a UTF-16 file is converted."""
     line = stored[number - 1] if number <= len(stored) else b""
-    return line if b"\0" not in line and read_text(line, _CODE_PAGE).text == text else text.encode()
+    return line if b"\0" not in line and read_text(line, CODE_PAGE).text == text else text.encode()
 
 
 @dataclass(slots=True)
@@ -222,7 +222,7 @@ def _unescaped(text: str) -> str:
     try:
         return data.decode()
     except UnicodeDecodeError:
-        return read_text(data, _CODE_PAGE).text
+        return read_text(data, CODE_PAGE).text
 
 
 # --- writing ----------------------------------------------------------------------------------------------------------

@@ -49,7 +49,7 @@ def next_step(cluster: ClusterState) -> str:
     online = [node for node in older if node.online]
     if not online:
         return Message("Upgrade {names} before rejoining the cluster.", names=_names(older)) if older else ""
-    node = min(online, key=_running)
+    node = min(online, key=lambda each: each.running_guests)
     remaining, required = spare_votes.votes_without(cluster, node.name)
     if remaining >= required:
         return Message("Upgrade {name} next.", name=node.name)
@@ -60,10 +60,6 @@ def next_step(cluster: ClusterState) -> str:
             names=_names(away),
         )
     return Message("Upgrade {name} next. The configuration is read-only while the node restarts.", name=node.name)
-
-
-def _running(node: NodeState) -> int:
-    return sum(machine.run == "running" for machine in node.machines)
 
 
 def _names(nodes: list[NodeState]) -> str:

@@ -93,7 +93,8 @@ class Host(BaseHost, Protocol):
     async def running_machines(self) -> frozenset[int]:
         """The running guests whose IDs libvirt uses, so that the IDs cannot change."""
 
-    async def store_paths(self) -> tuple[str, ...]: ...
+    async def store_paths(self, folder: str = "") -> tuple[str, ...]:
+        """The files below `folder`, sorted."""
 
     async def store_clean(self, tree_change: TreeChange) -> None:
         """Applies the change atomically. Raises Conflict, NoQuorum, OutcomeUnknown."""

@@ -11,7 +11,7 @@ from cluster.control.conversation import Handler
 from cluster.control.line import Line
 from cluster.control.protocol import REQUESTS
 from cluster.control.request import Request
-from cluster.control.responses import response_type
+from cluster.control.responses import Stamp, response_type
 from cluster.control.server import ControlServer
 from cluster.node import state_folder
 from cluster.node.api_handlers import ApiHandlers, LocalApi
@@ -55,6 +55,7 @@ class Daemon(Services):
             group_id=None if web is None else web.group_id,
             admit=self.access.callers.admit,
             lines=lines,
+            stamp=lambda: Stamp(self.options.name, self.local_store.driver.readers.point()),
         )
         await control.start()
         self.control = control

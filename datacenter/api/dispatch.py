@@ -24,6 +24,7 @@ from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
 from datacenter.api.error_status import status_for, wants_detailed
 from datacenter.api.hosts import releases
 from datacenter.api.permission import PUBLIC, require
+from datacenter.api.routes import Routes
 from datacenter.api.storage import uploads
 from datacenter.api.table import ENDPOINTS
 from datacenter.language.middleware import known
@@ -31,6 +32,7 @@ from datacenter.language.translation import translate
 from datacenter.web.uploads import UPLOAD
 
 WHO_MAY = "/access/"
+ROUTES = Routes(ENDPOINTS)
 
 logger = logging.getLogger(__name__)
 
@@ -55,7 +57,7 @@ async def dispatch(request: Any, form: str, path: str = "") -> HttpResponseBase:
 
 
 def find(method: str, segments: list[str]) -> tuple[Endpoint, dict[str, str]] | None:
-    for endpoint in ENDPOINTS:
+    for endpoint in ROUTES.matching(segments):
         if endpoint.method == method and (in_path := endpoint.match(segments)) is not None:
             return endpoint, in_path
     return None
@@ -67,8 +69,7 @@ def _missing(form: str, method: str, segments: list[str], is_detailed: bool) -> 
     why = not_implemented.reason(method, segments)
     if why is not None:
         return envelope.refusal(form, 501, f"Method {asked} not implemented: {why}")
-    is_known = any(each.match(segments) is not None for each in ENDPOINTS)
-    if is_known or not is_detailed or method not in ("GET", "POST", "PUT", "DELETE"):
+    if ROUTES.matching(segments) or not is_detailed or method not in ("GET", "POST", "PUT", "DELETE"):
         return envelope.refusal(form, 501, f"Method {asked} not implemented")
     return envelope.refusal(form, 404, f"Path '/{'/'.join(segments)}' does not exist")
 

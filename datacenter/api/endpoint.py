@@ -81,6 +81,7 @@ class Endpoint:
     on_node: bool = False
     secret: bool = False
     deep: bool = False
+    checks_guest_type: bool = False  # the handler tells VMs from containers itself, which saves a request
     node_parameter: str = ""  # a query parameter that names the node that must respond
     # Given the query, whether the node in the path knows more. If it fails or is slow, any node responds.
     prefers_node: Callable[[Mapping[str, str]], bool] | None = None

@@ -28,6 +28,9 @@ OPTIONAL_TIMEOUT_S = 4.0  # just above the daemon's deadline
 
 async def resolve(in_path: dict[str, str]) -> bool:
     """Whether `node` in the path is another one than this; `localhost` is replaced by its name. Raises NotFound."""
+    if (own := gateway.stamp().node) and in_path["node"] in (own, "localhost"):
+        in_path["node"] = own
+        return False
     found = await gateway.call(LocateNode(in_path["node"]))
     in_path["node"] = found["name"]
     return not found["local"]

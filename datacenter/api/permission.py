@@ -6,7 +6,7 @@ the endpoint's own path: `/nodes/{node}` is filled in (`at`) before it is looked
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -44,6 +44,10 @@ class Privileged:
     def at(self, in_path: Mapping[str, str]) -> Privileged:
         steps = (in_path[step[1:-1]] if step.startswith("{") else step for step in self.path.split("/"))
         return replace(self, path="/".join(steps))
+
+    def is_met(self, held: Container[str]) -> bool:
+        found = [each in held for each in self.privileges]
+        return any(found) if self.any else all(found)
 
     def described(self) -> Any:
         return {"check": ["perm", self.path, list(self.privileges), *(["any", 1] if self.any else [])]}
@@ -129,9 +133,10 @@ async def permitted(call: Call, permission: Permission) -> bool:
         return bool(call.user)
     if isinstance(permission, Who) or not call.user:
         return call.user == ROOT_USER
-    held = await rights.held(call.user, permission.path)
-    found = [each in held for each in permission.privileges]
-    return any(found) if permission.any else all(found)
+    # A client that polls each guest would otherwise cause a request to the daemon for each.
+    if permission.path.startswith("/vms/") and permission.is_met(await rights.held(call.user, "", every_guest=True)):
+        return True
+    return permission.is_met(await rights.held(call.user, permission.path))
 
 
 async def require(call: Call, permission: Permission) -> None:

@@ -20,7 +20,7 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 from django.utils.translation import override
 
-from cluster.control.status_requests import Status
+from cluster.control.status_requests import EVERY_GUEST, Status
 from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.model import Change
@@ -173,7 +173,7 @@ class Feed:
             self._last_sent = now.number
 
     async def _load(self) -> Snapshot:
-        return parse_status(await gateway.call(Status(), timeout_s=STATUS_TIMEOUT_S))
+        return parse_status(await gateway.call(Status(EVERY_GUEST), timeout_s=STATUS_TIMEOUT_S))
 
     def _resync(self, snapshot: Snapshot) -> None:
         self.snapshot, self._last_sent = snapshot, snapshot.number

@@ -94,6 +94,8 @@ def _with_metrics(node: NodeState, before: NodeState | None) -> NodeState:
         clock_apart_s=node.clock_apart_s or before.clock_apart_s,
         storages=node.storages or before.storages,
         machines=node.machines or before.machines,
+        running_guests=before.running_guests,
+        paused_guests=before.paused_guests,
     )
 
 

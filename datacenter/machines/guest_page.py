@@ -61,7 +61,7 @@ async def overview(request: Any, vmid: int, snapshot: Snapshot) -> dict[str, Any
 @page
 async def guest_page(request: Any, vmid: int, name: str = "summary") -> HttpResponse:
     """Returns no content if the page already shows the current state."""
-    snapshot = await load_snapshot()
+    snapshot = await load_snapshot(states_of=vmid)
     try:
         context = await overview(request, vmid, snapshot)
     except NotFound:

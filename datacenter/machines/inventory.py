@@ -12,9 +12,10 @@ import msgspec
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.guest_requests import GuestInventory
+from cluster.control.status_requests import EVERY_GUEST, Status
 from cluster.model import ClusterState, MachineState, NodeState
 from datacenter import gateway
-from datacenter.live.snapshot import Snapshot
+from datacenter.live.snapshot import Snapshot, parse_status
 
 STATUS_LABELS = {
     "running": _("Running"),
@@ -57,9 +58,10 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 _loading: dict[tuple[object, ...], asyncio.Future[list[Guest] | None]] = {}
 
 
-async def guests(user: str, cluster: ClusterState, node: str = "") -> list[Guest]:
+async def guests(user: str, node: str = "") -> list[Guest]:
     """By ID."""
-    return with_usage(await configured(user, node=node), cluster)
+    listed, status = await gateway.together(configured(user, node=node), gateway.call(Status(EVERY_GUEST)))
+    return with_usage(listed, parse_status(status).cluster)
 
 
 async def configured(user: str, vmid: int = 0, node: str = "") -> list[Guest]:
@@ -82,6 +84,7 @@ async def shared(user: str, snapshot: Snapshot, node: str = "") -> list[Guest]:
 
 
 def with_usage(listed: Iterable[Guest], cluster: ClusterState) -> list[Guest]:
+    """`cluster` must have the states of these guests; see `load_snapshot`."""
     nodes = {node.name: node for node in cluster.nodes if node.online or node.local}
     states = {name: {state.guest_id: state for state in node.machines} for name, node in nodes.items()}
     return [_with_state(each, nodes.get(each.node), states.get(each.node, {}).get(each.vmid)) for each in listed]

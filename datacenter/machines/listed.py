@@ -8,6 +8,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster import codec
+from cluster.control.status_requests import EVERY_GUEST
 from cluster.errors import NotFound
 from datacenter.api import internal_call
 from datacenter.live.snapshot import Snapshot
@@ -20,12 +21,12 @@ TYPE_LABELS = {"qemu": _("VM"), "lxc": _("Container")}
 
 async def machines(request: Any, vmid: int = 0) -> list[dict[str, Any]]:
     """All that the user may see, or the one with `vmid`."""
-    return [row for row, _guest in await _load(request, vmid, await load_snapshot())]
+    return [row for row, _guest in await _load(request, vmid, await load_snapshot(states_of=vmid or EVERY_GUEST))]
 
 
 async def machine(request: Any, vmid: int, snapshot: Snapshot | None = None) -> tuple[dict[str, Any], Guest]:
     """Raises NotFound."""
-    found = await _load(request, vmid, snapshot or await load_snapshot()) if vmid else []
+    found = await _load(request, vmid, snapshot or await load_snapshot(states_of=vmid)) if vmid else []
     if not found:
         message = gettext("Guest {vmid} does not exist, or you do not have permission to view it.")
         raise NotFound(message.format(vmid=vmid))

@@ -9,7 +9,6 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.permission import AUDIT
-from datacenter.live.snapshot import Snapshot
 from datacenter.machines import inventory
 from datacenter.machines.bulk import BULK_ACTIONS
 from datacenter.machines.feed import Feed
@@ -81,9 +80,9 @@ LABELS = {
 }
 
 
-async def context(request: Any, snapshot: Snapshot, node: str = "") -> dict[str, Any]:
+async def context(request: Any, node: str = "") -> dict[str, Any]:
     """`guest_table` for machines/_table.html; with `node` it shows only that node's guests."""
-    guests = await inventory.guests(request.quire_user.username, snapshot.cluster, node)
+    guests = await inventory.guests(request.quire_user.username, node)
     privs = await Privileges.of(request)
     rows: list[dict[str, Any]] = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
     bulk = [

@@ -35,7 +35,7 @@ async def guests_page(request: Any) -> HttpResponse:
         "machines/list.html",
         snapshot,
         holds_no_secret=True,
-        guest_table=await table.context(request, snapshot),
+        guest_table=await table.context(request),
     )
 
 

@@ -13,6 +13,7 @@ from django.http import HttpResponse
 
 from cluster.control.ceph_status_requests import CephFigures
 from cluster.control.node_requests import NodeCounts
+from cluster.control.status_requests import EVERY_GUEST
 from cluster.errors import Forbidden, QuireError, Unauthenticated
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -34,7 +35,7 @@ async def metrics(request: Any) -> HttpResponse:
     try:
         await _let_in(request)
         counts, ceph = await gateway.call(NodeCounts()), await gateway.call(CephFigures())
-        text = generate_latest(Exposition(await load_snapshot(), counts, ceph))
+        text = generate_latest(Exposition(await load_snapshot(states_of=EVERY_GUEST), counts, ceph))
     except QuireError as error:
         return _refusal(error)
     return HttpResponse(text, content_type=CONTENT_TYPE_PLAIN_0_0_4)

@@ -8,14 +8,13 @@ from typing import Any
 from datacenter.machines import inventory
 from datacenter.networks import diagram, sdn
 from datacenter.networks.hosts import Host, grouped
-from datacenter.pages import load_snapshot
 from datacenter.sheets.fields import Values
 
 NODES_EXPANDED = 4  # in a larger cluster, only the first diagram is expanded
 
 
 async def context(request: Any, hosts: Sequence[Host]) -> dict[str, Any]:
-    guests = await inventory.guests(request.quire_user.username, (await load_snapshot()).cluster)
+    guests = await inventory.guests(request.quire_user.username)
     by_id, vnets = {each.vmid: each for each in guests}, await _vnets(request)
     warnings = [(host.node, text) for host in hosts for text in host.usage.get("warnings", ())]
     return {

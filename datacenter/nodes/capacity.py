@@ -49,7 +49,7 @@ def allocations(nodes: Sequence[NodeState], guests: Iterable[Guest]) -> dict[str
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
     cluster = (await load_snapshot()).cluster
-    guests = await inventory.guests(request.quire_user.username, cluster)
+    guests = await inventory.guests(request.quire_user.username)
     nodes = [each for each in cluster.nodes if not each.is_witness]
     rows = [_row(node.name, [node], [each for each in guests if each.node == node.name]) for node in nodes]
     return [_row("", nodes, guests), *rows] if len(nodes) > 1 else rows

@@ -72,7 +72,7 @@ async def node_page(request: Any, name: str) -> HttpResponse:
     context["guests"] = await guest_counts(request, snapshot.cluster, name)
     config, context["system"] = await asyncio.gather(tables.read(request, "config"), tables.read(request, "status"))
     context["notes"] = (config or {}).get("description", "").strip()
-    context["guest_table"] = await table.context(request, snapshot, node=name)
+    context["guest_table"] = await table.context(request, node=name)
     return await show(
         request,
         "nodes/summary.html",
@@ -168,7 +168,7 @@ async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[s
 
 async def guest_counts(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:
     """Of the node's guests that the user may see, without templates."""
-    visible = await inventory.guests(request.quire_user.username, cluster, name)
+    visible = await inventory.guests(request.quire_user.username, name)
     guests = [guest for guest in visible if guest.node == name and not guest.template]
     return {
         "allocated": capacity.allocations([actions.find_node(cluster, name)], guests),

@@ -44,7 +44,7 @@ async def index(request: Any) -> dict[str, Any]:
         if privs.holds("Sys.Audit", f"/nodes/{item.name}"):
             addresses = [node_actions.find_node(cluster, item.name).address or ""]
             found.append(entry(item, gettext("Node"), addresses, await _node_commands(request, item, cluster, privs)))
-    guests = await inventory.guests(privs.user, cluster)
+    guests = await inventory.guests(privs.user)
     busy = {task.id for task in snapshot.tasks if task.end_time_s is None}
     for number, (guest, item) in enumerate(zip(guests, resources.guest_items(guests), strict=True)):
         commands = _guest_commands(guest, str(guest.vmid) in busy, privs, command)

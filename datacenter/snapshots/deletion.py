@@ -16,7 +16,6 @@ from datacenter.api import internal_call
 from datacenter.api.guests import snapshot_lists
 from datacenter.machines import inventory
 from datacenter.machines.inventory import Guest
-from datacenter.pages import load_snapshot
 from datacenter.sheets.actions import Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field, Values
 
@@ -40,7 +39,7 @@ class Selected:
 
 
 async def _selected(request: Any, keys: list[str]) -> list[Selected]:
-    visible = await inventory.guests(request.quire_user.username, (await load_snapshot()).cluster)
+    visible = await inventory.guests(request.quire_user.username)
     guests = {str(each.vmid): each for each in visible}
     if len(keys) > SELECTED_MAX or any(key.count(":") != 2 or key.partition(":")[0] not in guests for key in keys):
         raise InvalidInput(gettext("The selection is out of date. Reload the page."))

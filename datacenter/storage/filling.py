@@ -21,7 +21,7 @@ def fullest(nodes: Iterable[NodeState]) -> Filling | None:
     found = (
         Filling(one.used * 100 // (one.used + one.available), one.name, node.name)
         for node in nodes
-        if node.machines
+        if node.running_guests or node.paused_guests
         for one in node.storages
         if one.active and one.used
     )

@@ -11,6 +11,7 @@ from django.views.decorators.http import require_GET, require_POST
 
 from cluster.control.event_requests import ClusterEvents
 from cluster.control.node_requests import NodeHistory
+from cluster.control.status_requests import EVERY_GUEST
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -44,7 +45,7 @@ async def summary_page(request: Any) -> HttpResponse:
 
 
 async def _show(request: Any) -> HttpResponse:
-    snapshot, loaded = await load_snapshot(), await facts.load(request)
+    snapshot, loaded = await load_snapshot(states_of=EVERY_GUEST), await facts.load(request)
     return await show(
         request,
         "summary/summary.html",
@@ -62,7 +63,7 @@ async def _show(request: Any) -> HttpResponse:
 @needs(AUDIT)
 async def guest_map(request: Any) -> HttpResponse:
     """With `failed`, the map as it would be after that node's failure."""
-    cluster = (await load_snapshot()).cluster
+    cluster = (await load_snapshot(states_of=EVERY_GUEST)).cluster
     preview = await context.load_preview(request, cluster, request.GET.get("failed", ""))
     values = context.build(cluster, await facts.load(request), preview.node if preview else "", preview)
     return fragment(request, "summary/_map_slot.html", cluster=cluster, **values)

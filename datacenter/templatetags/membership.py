@@ -5,7 +5,6 @@ from __future__ import annotations
 from django import template
 from django.utils.translation import gettext
 
-from cluster.model import NodeState
 from datacenter.membership import heat_map, link_cells, overview, topology, witness_words
 
 register = template.Library()
@@ -27,8 +26,3 @@ def witness_state(state: str) -> str:
 @register.filter
 def witness_algorithm(name: str) -> str:
     return gettext(witness_words.ALGORITHMS[name]) if name in witness_words.ALGORITHMS else name
-
-
-@register.filter
-def running_guests(node: NodeState) -> int:
-    return sum(guest.run == "running" for guest in node.machines)

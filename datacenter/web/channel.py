@@ -103,7 +103,10 @@ class Exchange(WebRequest):
 
     def handle_reply(self, message: dict[str, Any]) -> None:
         if message["type"] != "http.response.start" or self.finished or self.channel is None:
+            connection = self.channel
             super().handle_reply(message)
+            if self.finished and connection is not None:
+                connection.send_now()
             return
         headers = [*message.get("headers", []), (b"Date", datetimeToString())]  # a node that joins compares its clock
         reason = next((value for name, value in headers if name.lower() == REASON_HEADER), None)
@@ -167,6 +170,13 @@ class Connection(HTTPChannel):
         self.writable.set()
         super().connectionMade()
         self.factory.connections.add(self)
+
+    def send_now(self) -> None:
+        """Twisted would wait for a timer, and then for the next turn of the loop. It retries a write that fails."""
+        tls, tcp = self.transport, self.transport.transport
+        if tcp.connected and not (tls.disconnecting or tcp.disconnecting):
+            tls._aggregator.flush()
+            tcp.doWrite()
 
     def pauseProducing(self) -> None:
         self.writable.clear()

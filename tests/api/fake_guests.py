@@ -17,7 +17,7 @@ from cluster.guests.config import parse
 from cluster.guests.identifiers import Identifiers, allowed
 from cluster.guests.keys import Kind
 from cluster.model import MachineState, NodeState
-from cluster.node.guests.status.listing import row
+from cluster.node.guests.status.listing import current_row, stopped_row
 
 if TYPE_CHECKING:
     from tests.api.fake_node import FakeNode
@@ -46,7 +46,10 @@ NAMES = {"macros": {"SSH": "tcp 22"}, "groups": {"web": ""}, "sets": {}, "aliase
 def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
     def listed(request: ask.Guests) -> Any:
         sees = request.user == "root@pam" or "VM.Audit" in node.held
-        return [row(GUEST_ID, NODE, Kind.MACHINE, CONFIG.main, 60.0)] if sees else []
+        is_selected = request.vmid == GUEST_ID if request.vmid else request.type != "lxc"
+        if not (sees and is_selected and request.node in ("", "alpha")):
+            return []
+        return [current_row(stopped_row(GUEST_ID, "alpha", Kind.MACHINE, CONFIG.main), NODE, NODE.machines[0], 60.0)]
 
     def next_id(request: ask.NextGuestId) -> Any:
         if request.vmid in node.guests:

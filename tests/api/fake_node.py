@@ -30,6 +30,7 @@ from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
 from cluster.control.installation_requests import CreateAnswerFile
 from cluster.control.request import Request, as_plain
+from cluster.control.responses import Stamp
 from cluster.control.server import ControlServer
 from cluster.control.vnet_requests import ZoneStatuses
 from cluster.errors import InvalidInput, NotFound, NotInCluster, PeerError, QuireError, Unauthenticated
@@ -260,7 +261,8 @@ class FakeNode:
             **fake_backup.answers(self, UPID),
         }
         handlers = {kind: self._recording(answer) for kind, answer in answers.items()} | dict(real or {})
-        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes}, admit=admit_all)
+        streams = {status_requests.Subscribe: self._changes}
+        self.server = ControlServer(socket, handlers, streams, admit=admit_all, stamp=lambda: Stamp("alpha", POINT))
 
     async def start(self) -> None:
         await self.server.start()

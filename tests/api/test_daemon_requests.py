@@ -38,10 +38,10 @@ POST ~/lxc ostemplate=nas:a restore=1 => RestoreBackup volume=nas:a type=lxc | i
     ha-managed>ha
 POST ~/lxc ostemplate=nas:t => CreateContainer template=nas:t storage=local | vmid=101 storage=ssd password=secret
     ssh-public-keys=k>ssh_keys start bwlimit=9>limit_kib_s pool=lab ha-managed>ha hostname=web>values.hostname
-PUT ~vm/config cores=2 => ChangeGuest vmid=100 set.cores=2 | delete=net0,net1 revert=memory digest=abc force
+PUT ~vm/config cores=2 => ChangeGuest vmid=100 set.cores=2 type=qemu | delete=net0,net1 revert=memory digest=abc force
     skiplock>skip_lock delete=lock
 PUT ~vm/config delete=lock => UnlockGuest vmid=100 | digest=abc
-POST ~vm/config revert=cores => ChangeGuest vmid=100 revert=cores background=1
+POST ~vm/config revert=cores => ChangeGuest vmid=100 revert=cores background=1 type=qemu
 PUT ~vm/unlink idlist=scsi1,scsi2 => ChangeGuest vmid=100 delete=scsi1,scsi2 | force
 POST ~vm/clone => CloneGuest vmid=100 | newid=101 name=web description=x full full=0 storage=ssd format=raw pool=lab
     snapname=old>snapshot target=beta bwlimit=9>limit_kib_s

@@ -104,15 +104,12 @@ async def test_a_config_includes_pending_changes_unless_the_current_one_is_reque
         assert await get(f"~vm/config {query}", config) == {"cores": 2, "onboot": 1, "name": "7", "digest": "d"}
 
 
-async def test_guests_are_listed_by_node_and_type(get):
-    guests = [
-        {"vmid": vmid, "node": node, "type": type_, "status": "running", "qmpstatus": "paused", "cpus": 2}
-        for vmid, node, type_ in ((100, "alpha", "qemu"), (101, "beta", "qemu"), (102, "alpha", "lxc"))
-    ]
+async def test_each_list_of_guests_has_its_own_fields(get):
+    guest = {"vmid": 100, "node": "alpha", "type": "qemu", "template": 0, "status": "running", "cpus": 2}
+    guests = [guest | {"qmpstatus": "paused"}]
     assert await get("~/qemu", guests) == [{"vmid": 100, "status": "running", "cpus": 2}]
-    assert column(await get("~/lxc", guests), "vmid") == [102]
-    assert await get("/cluster/resources type=vm", guests[2:]) == [
-        {"id": "lxc/102", "vmid": 102, "node": "alpha", "type": "lxc", "status": "paused", "maxcpu": 2}
+    assert await get("/cluster/resources type=vm", [guests[0].copy()]) == [
+        {"id": "qemu/100", "vmid": 100, "node": "alpha", "type": "qemu", "template": 0, "status": "paused", "maxcpu": 2}
     ]
     for state, managed in (("started", 1), ("ignored", 0)):
         current = await get("~vm/status/current", [guests[0] | {"hastate": state}])

@@ -21,7 +21,7 @@ async def test_every_answer_tells_how_far_the_node_was(api: Api, node: FakeNode)
     answer = await api.get("/cluster/status")
     assert answer.headers[HEADER] == POINT
     assert COOKIE not in answer.cookies  # one here makes proxmoxer lose its ticket's
-    assert points_asked(node) == [("", False)]
+    assert points_asked(node) == []
 
 
 async def test_what_the_session_has_seen_is_waited_for_before_it_reads_again(api: Api, node: FakeNode) -> None:
@@ -29,7 +29,7 @@ async def test_what_the_session_has_seen_is_waited_for_before_it_reads_again(api
     assert points_asked(node)[0] == (POINT, False)
     api.client.cookies[COOKIE] = POINT  # a browser has it from a page
     await api.get("/cluster/status")
-    assert points_asked(node)[2] == (POINT, False)
+    assert points_asked(node)[1] == (POINT, False)
 
 
 async def test_a_node_that_is_behind_answers_503_and_when_to_ask_again(api: Api, node: FakeNode) -> None:

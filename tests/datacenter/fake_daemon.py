@@ -67,6 +67,7 @@ from cluster.model import (
     WitnessSeen,
     WitnessState,
 )
+from cluster.node.status.guest_states import with_state_of
 from cluster.node.tasks.task_runner import state_of
 from cluster.node.tasks.upid import parse_upid
 from tests.control.sockets import admit_all
@@ -179,7 +180,7 @@ class FakeDaemon:
         self._serial = itertools.count(1)
         self._jobs: set[asyncio.Task[None]] = set()
         answers: dict[type[Request], Callable[[Any], Any]] = {
-            status_requests.Status: lambda request: self.status(),
+            status_requests.Status: lambda request: self.status(request.states_of),
             event_ask.ClusterEvents: self.timeline.answer,
             job_ask.BackupCoverage: lambda request: [],
             job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
@@ -422,7 +423,7 @@ class FakeDaemon:
         for node in nodes:
             ids = (guest["vmid"] for guest in self.guests if guest["node"] == node.name)
             machines = tuple(MachineState(vmid, "running", 0.0, cpu_percent / 100, 1 << 30) for vmid in ids)
-            changed = replace(node, machines=machines, storages=(storage,))
+            changed = replace(node, machines=machines, running_guests=len(machines), storages=(storage,))
             others = self.cluster.nodes
             self.cluster = replace(self.cluster, nodes=tuple(changed if one is node else one for one in others))
             self.publish("node", changed)
@@ -444,7 +445,8 @@ class FakeDaemon:
         """The first node reports that all guests except `stopped` are running and use so many `cores`."""
         ids = (guest["vmid"] for guest in self.guests if guest["vmid"] not in stopped)
         first, *others = self.cluster.nodes
-        first = replace(first, machines=tuple(MachineState(vmid, "running", 1.0, cores, 1 << 30) for vmid in ids))
+        machines = tuple(MachineState(vmid, "running", 1.0, cores, 1 << 30) for vmid in ids)
+        first = replace(first, machines=machines, running_guests=len(machines))
         self.cluster = replace(self.cluster, nodes=(first, *others))
         self.publish("node", first)
 
@@ -536,9 +538,10 @@ class FakeDaemon:
 
     # --- answers ------------------------------------------------------------------------------------------------------
 
-    def status(self) -> dict[str, Any]:
+    def status(self, states_of: int | None = status_requests.EVERY_GUEST) -> dict[str, Any]:
+        cluster = self.cluster if states_of == status_requests.EVERY_GUEST else with_state_of(self.cluster, states_of)
         tasks = as_plain(list(self.tasks.values()))
-        return {"number": self.number, "source": self.source, "cluster": as_plain(self.cluster), "tasks": tasks}
+        return {"number": self.number, "source": self.source, "cluster": as_plain(cluster), "tasks": tasks}
 
     async def _changes(self, request: status_requests.Subscribe) -> AsyncIterator[Any]:
         yield self.status()

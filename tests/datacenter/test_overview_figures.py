@@ -40,7 +40,7 @@ def test_guest_counts_leave_out_templates_and_excluded_backups():
 def test_a_storage_warns_from_85_percent_of_its_usable_space_and_is_critical_from_95():
     for used, level in ((849, "good"), (850, "warning"), (949, "warning"), (950, "bad")):
         storages = (StorageState("vm", True, 0, 2000, used, 1000 - used),)
-        own = node(storages=storages, machines=(MachineState(100, "running", 0),))
+        own = node(storages=storages, paused_guests=1)
         items = attention.items(ClusterState("alpha", nodes=(own,)), [], {("alpha", "vm"): False}, 0, 0)
         assert [each.level for each in items if each.key == "full/vm/alpha"] == [level] * (level != "good")
         assert f"fill-{level}" in widgets.bar(used / 1000)

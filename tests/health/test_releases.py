@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from cluster.health.releases import is_before, next_step
-from cluster.model import ClusterState, MachineState, NodeState, Revision, StoreState
+from cluster.model import ClusterState, NodeState, Revision, StoreState
 
 OLD, NEW = "0.9.0", "0.10.0"
 
@@ -47,8 +47,7 @@ def test_older_nodes_are_upgraded_one_after_the_other(versions: tuple[str, ...],
 
 
 def test_the_node_with_the_fewest_running_machines_goes_first() -> None:
-    running, stopped = MachineState(100, "running", 1.0), MachineState(101, "shutdown", 1.0)
-    state = with_node(with_node(cluster(NEW, OLD, OLD), 1, machines=(running,)), 2, machines=(stopped, stopped))
+    state = with_node(with_node(cluster(NEW, OLD, OLD), 1, running_guests=2), 2, running_guests=1)
     assert next_step(state) == "Upgrade gamma next."
 
 

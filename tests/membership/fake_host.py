@@ -220,8 +220,8 @@ class FakeHost:
     async def running_machines(self) -> frozenset[int]:
         return self.machines
 
-    async def store_paths(self) -> tuple[str, ...]:
-        return tuple(sorted(self.disk.store.files))
+    async def store_paths(self, folder: str = "") -> tuple[str, ...]:
+        return tuple(sorted(each for each in self.disk.store.files if not folder or each.startswith(f"{folder}/")))
 
     async def store_write_all(self, files: Mapping[str, bytes]) -> None:
         self._commit(dict(files), frozenset())

@@ -62,7 +62,7 @@ async def restored(host: Host, node: str, change: TreeChange) -> tuple[TreeChang
     if changed:
         written[user_cfg.PATH] = user_cfg.render(guest_rights.applied_to_all(users, changed))
     folder = ARCHIVED_GUESTS.format(node=node)
-    copies = [path for path in await host.store_paths() if path.startswith(f"{folder}/")]
+    copies = await host.store_paths(folder)
     return TreeChange(expected, tuple(moved), written, (*change.removed, *copies, folder)), warnings
 
 

@@ -17,8 +17,8 @@ log = logging.getLogger(__name__)
 
 async def tombstones(host: Host) -> list[Tombstone]:
     """Skips damaged records, which must not block joins and removals."""
-    paths, stones = [path for path in await host.store_paths() if path.startswith(f"{tombstone.ROOT}/")], []
-    for path in paths:
+    stones = []
+    for path in await host.store_paths(tombstone.ROOT):
         if path.endswith("/stone.json") and path.count("/") == 3 and (stored := await host.store_read(path)):
             try:
                 stones.append(tombstone.read(stored.data))

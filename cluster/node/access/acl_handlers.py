@@ -151,6 +151,8 @@ class AclHandlers:
 
     @handles(requests.HeldRights, require.no_user)
     async def held(self, request: requests.HeldRights) -> requests.Privileges:
+        if request.every_guest:
+            return as_flags(self.rights.held_on_every_guest(request.user))
         return as_flags(self.rights.held(request.user, request.path))
 
     @handles(requests.Permissions, may_read_permissions)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions, is_active
@@ -29,6 +30,17 @@ class Rights:
             return {}
         return self._rules().held(auth_id, path)
 
+    def of(self, auth_id: str) -> Callable[[str], Held]:
+        """As `held`, for many paths. Do not keep the result across an await."""
+        return partial(self._rules().held, auth_id) if self.is_active(auth_id) else lambda _path: {}
+
+    def held_on_every_guest(self, auth_id: str) -> Held:
+        return dict.fromkeys(self._rules().held_on_every_guest(auth_id), False) if self.is_active(auth_id) else {}
+
+    def pools(self) -> Mapping[str, tuple[str, ...]]:
+        """The pools of each member, by the member's path."""
+        return self._rules().pools
+
     def may(self, auth_id: str, path: str, privilege: str) -> bool:
         return privilege in self.held(auth_id, path)
 
@@ -52,9 +64,9 @@ class Rights:
 
     def demand_on_each(self, auth_id: str, paths: Iterable[str], privilege: str) -> None:
         """Like `demand` for each path, but fast enough for thousands."""
-        rules, active = self._rules(), self.is_active(auth_id)
+        held = self.of(auth_id)
         for path in paths:
-            if not active or privilege not in rules.held(auth_id, path):
+            if privilege not in held(path):
                 self.demand(auth_id, path, privilege)
 
     def demand(self, auth_id: str, path: str, *privileges: str, one_is_enough: bool = False) -> None:

@@ -25,6 +25,7 @@ from cluster.model import MachineState, NodeState
 from cluster.node.guests.runtime.bulk_actions import start_order
 from cluster.node.guests.status.listing import cores_and_memory
 from cluster.node.replication.replicas import present_disks, replica_times, shared
+from cluster.node.status.guest_states import state_on
 from cluster.replica.tree import Tree
 from cluster.replication.volumes import local_disks
 
@@ -65,10 +66,10 @@ def _local_volumes(tree: Tree, sid: str, facts: GuestFacts) -> list[str]:
 def inventory(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
     tree, by_name = files.tree, {each.name: each for each in nodes}
     hosts = {name: _host(each, name in online, tree) for name, each in by_name.items()}
-    states = {(name, each.guest_id): each for name, node in by_name.items() for each in node.machines}
     owners = {sid: node for sid in files.resources if (node := files.owner(sid))}
     return hosts, {
-        sid: _guest(tree, sid, node, states.get((node, guest_of(sid))), by_name) for sid, node in owners.items()
+        sid: _guest(tree, sid, node, state_on(by_name.get(node), guest_of(sid)), by_name)
+        for sid, node in owners.items()
     }
 
 
@@ -107,8 +108,7 @@ def proposed_guest(tree: Tree, sid: str, node: str, config: GuestConfig, nodes: 
         tie = Message("Disk {key} is on the local storage {storage}.", key=new.key, storage=storage_of(new.volume))
         facts = replace(facts, tie=tie)
     places = _places(tree, sid, node, facts, nodes, [each.volume for each in local])
-    states = (each for each in (nodes[node].machines if node in nodes else ()) if each.guest_id == guest_of(sid))
-    return _placed(sid, node, facts, next(states, None), nodes, places)
+    return _placed(sid, node, facts, state_on(nodes.get(node), guest_of(sid)), nodes, places)
 
 
 def places_without(tree: Tree, sid: str, node: str, nodes: Mapping[str, NodeState], resource: str) -> Places | None:

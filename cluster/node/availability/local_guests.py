@@ -31,7 +31,7 @@ class LocalGuests:
     def __init__(self, files: Files, guests: Guests, on_change: Callable[[], None]) -> None:
         self._files, self._guests, self._on_change = files, guests, on_change
         self._hosts: dict[str, Hypervisor | ContainerHost] = {"vm": guests.hypervisor, "ct": guests.containers.host}
-        self._running: dict[str, set[int] | None] = dict.fromkeys(self._hosts)
+        self._running: dict[str, set[str] | None] = dict.fromkeys(self._hosts)  # resource IDs by type
         self._event_counts = Counter[str]()
         self.ready: frozenset[tuple[int, int]] = frozenset()
         for kind, host in self._hosts.items():
@@ -39,7 +39,7 @@ class LocalGuests:
 
     @property
     def running(self) -> frozenset[str]:
-        return frozenset(f"{kind}:{each}" for kind, ids in self._running.items() for each in ids or ())
+        return frozenset[str]().union(*filter(None, self._running.values()))
 
     @property
     def unknown_kinds(self) -> frozenset[str]:
@@ -79,7 +79,7 @@ class LocalGuests:
         """Discards the result if an event arrived during the query, because the event is newer."""
         before, event_count = self._running[kind], self._event_counts[kind]
         try:
-            found: set[int] | None = set(await self._hosts[kind].running())
+            found: set[str] | None = {f"{kind}:{each}" for each in await self._hosts[kind].running()}
         except QuireError:
             found = None
         if found != before and event_count == self._event_counts[kind]:
@@ -93,7 +93,7 @@ class LocalGuests:
     def _on_event(self, kind: str, event: RunEvent) -> None:
         self._event_counts[kind] += 1
         if (ids := self._running[kind]) is not None:
-            (ids.discard if event.run is Run.STOPPED else ids.add)(event.guest_id)
+            (ids.discard if event.run is Run.STOPPED else ids.add)(f"{kind}:{event.guest_id}")
             self._on_change()
 
     # --- ports --------------------------------------------------------------------------------------------------------

@@ -70,6 +70,11 @@ class Report:
         sid = self._files.sid(guest_id)
         return {"hastate": display_state(self._files, sid)} if sid is not None and sid in self._files.resources else {}
 
+    def guest_states(self) -> Callable[[int], str]:
+        """For many guests: the displayed state, or nothing. Do not keep the result across an await."""
+        files, configured = self._files, self._files.resources
+        return lambda each: display_state(files, sid) if configured and (sid := files.sid(each)) in configured else ""
+
     def resources(self) -> ConfigFile:
         data = self._files.read(resources.PATH)
         group_of = groups.memberships(self._files.read(rules.PATH))

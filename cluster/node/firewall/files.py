@@ -10,6 +10,7 @@ from cluster.firewall.file import FirewallFile, parse
 from cluster.firewall.filters import Filters, Network
 from cluster.firewall.nics import Nic, nics_of
 from cluster.firewall.options import Level
+from cluster.formats.bounds import is_whole
 from cluster.guests.keys import Kind
 from cluster.network.sdn.applied import applied
 from cluster.network.sdn.ipam import allocations
@@ -58,7 +59,9 @@ class FirewallFiles:
     def places(self) -> list[str]:
         """Those that have a file."""
         nodes = (f"/nodes/{each.name}" for each in self.store.tree.listing("nodes") or ())
-        every = (CLUSTER, *nodes, *(f"/vms/{each}" for each in self.guests.ids()))
+        names = (each.name.removesuffix(".fw") for each in self.store.tree.listing("firewall") or ())
+        guests = sorted(int(each) for each in names if is_whole(each))
+        every = (CLUSTER, *nodes, *(f"/vms/{each}" for each in dict.fromkeys(guests) if self.guests.kind(each)))
         return [each for each in every if re.fullmatch(_PLACE, each) and self.store.tree.find(path_of(each))]
 
     def nics(self, guest_id: int) -> tuple[Nic, ...]:

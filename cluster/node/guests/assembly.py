@@ -46,6 +46,7 @@ from cluster.node.guests.status.addresses import AddressWatch
 from cluster.node.guests.status.cpu_watch import CpuWatch
 from cluster.node.guests.status.file_systems import FileSystemWatch
 from cluster.node.guests.status.requirement_watch import RequirementWatch
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.guests.status.usage_history import UsageHistory
 from cluster.node.guests.status.watch import GuestWatch
 from cluster.node.guests.tasks import GuestTasks
@@ -111,6 +112,7 @@ class Guests(NodeService):
         self.tasks = guest_tasks = GuestTasks(tasks)
         store = ApiStore(local_store)
         self.files = files = GuestFiles(name, store)
+        self.rows = GuestRows(files)
         self.usage = UsageHistory(figures, files, time.time)
         self.watcher = GuestWatch(hypervisor, container_host, self._publish_states)
         self.addresses = AddressWatch(

@@ -7,6 +7,7 @@ import contextlib
 import socket
 from collections.abc import Awaitable, Callable, Iterator
 from ipaddress import ip_address
+from itertools import chain
 
 from cluster.ceph import addresses as ceph_addresses
 from cluster.ceph import placement
@@ -38,7 +39,7 @@ class NetworkUsers:
     ) -> None:
         self._options, self._store, self._guests = options, store, guests
         self.links = links
-        self._nics = guests.cached(lambda: list(self._scan_nics()))
+        self._nics = guests.index(lambda guest_id: list(self._nics_of(guest_id)) if guests.is_here(guest_id) else None)
 
     def vnets(self) -> list[Vnet]:
         return [each for each in applied(self._store.tree.read).vnets.values() if each.zone.is_on(self._options.name)]
@@ -50,7 +51,7 @@ class NetworkUsers:
             corosync=await self._corosync_addresses(),
             node_address=self._options.address,
             caller_address=_plain(caller_address),
-            nics=self._nics(),
+            nics=list(chain.from_iterable(self._nics().values())),
             zones=[each for each in applied(self._store.tree.read).zones.values() if each.is_on(self._options.name)],
             vnets=self.vnets(),
             ceph=(*ceph_addresses.subnets(tree.read), *ceph_addresses.of_monitors(tree.read, name)),
@@ -63,13 +64,12 @@ class NetworkUsers:
         listening = await asyncio.to_thread(ceph_daemons.listening_addresses)
         return ceph_addresses.in_use(self._store.tree.read, self._options.name, listening)
 
-    def _scan_nics(self) -> Iterator[GuestNic]:
-        for guest_id in self._guests.own_ids():
-            for key, value in self._guests.settings(guest_id).items():
-                with contextlib.suppress(InvalidInput):  # the guest cannot start with such a NIC
-                    if series_name(key) == "net" and "bridge" in (nic := parse_properties(value)):
-                        vlan = vlan_of(key, nic)
-                        yield GuestNic(guest_id, nic["bridge"], vlan.tag if vlan else 0, vlan.trunks if vlan else ())
+    def _nics_of(self, guest_id: int) -> Iterator[GuestNic]:
+        for key, value in self._guests.settings(guest_id).items():
+            with contextlib.suppress(InvalidInput):  # the guest cannot start with such a NIC
+                if series_name(key) == "net" and "bridge" in (nic := parse_properties(value)):
+                    vlan = vlan_of(key, nic)
+                    yield GuestNic(guest_id, nic["bridge"], vlan.tag if vlan else 0, vlan.trunks if vlan else ())
 
     async def _corosync_addresses(self) -> dict[int, str]:
         document = self._store.document()

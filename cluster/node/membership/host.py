@@ -169,9 +169,12 @@ class NodeHost:
     async def running_machines(self) -> frozenset[int]:
         return self._running_machines()
 
-    async def store_paths(self) -> tuple[str, ...]:
-        tree = self._local_store.tree
-        return tuple(sorted(tree.path_of(entry.inode) for entry in tree.walk() if not entry.is_dir))
+    async def store_paths(self, folder: str = "") -> tuple[str, ...]:
+        tree, folders, files = self._local_store.tree, [folder], list[str]()
+        for each in folders:
+            for entry in tree.listing(each) or ():
+                (folders if entry.is_dir else files).append(f"{each}/{entry.name}".lstrip("/"))
+        return tuple(sorted(files))
 
     async def store_write_all(self, files: Mapping[str, bytes]) -> None:
         await self._local_store.driver.propose(writes(files), user="root@pam", door="workflow")

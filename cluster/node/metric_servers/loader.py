@@ -9,7 +9,7 @@ from importlib import import_module
 
 from cluster.alerts.condition import Condition
 from cluster.model import ClusterState
-from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.lifecycle import NodeService
 from cluster.node.store.local_store import LocalStore
 from cluster.storage.definition import Storage
@@ -18,7 +18,7 @@ from cluster.storage.definition import Storage
 @dataclass(frozen=True, slots=True)
 class Sources:
     state: Callable[[], ClusterState | None]
-    files: GuestFiles
+    guests: GuestRows
     balloons: Callable[[], Mapping[int, int]]
     storages: Callable[[], Sequence[Storage]]
 

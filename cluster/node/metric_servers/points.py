@@ -13,8 +13,8 @@ import psutil
 from cluster.guests.keys import Kind
 from cluster.metric_servers.lines import Fields, Point
 from cluster.model import NodeState, Sample
-from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.status import listing
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.host.memory import read_memory
 from cluster.node.metrics.samplers import SYSFS_NET
 from cluster.storage.definition import Storage
@@ -40,15 +40,13 @@ def of_node(name: str, sample: Sample) -> list[Point]:
     return points
 
 
-def of_guests(node: NodeState, files: GuestFiles, balloons: Mapping[int, int], now_s: float) -> Iterator[Point]:
+def of_guests(node: NodeState, guests: GuestRows, balloons: Mapping[int, int], now_s: float) -> Iterator[Point]:
     running = {each.guest_id: each for each in node.machines}
-    for guest_id, (owner, kind) in files.ids().items():
-        if owner != node.name:
-            continue
-        row = listing.row(guest_id, node, kind, files.settings(guest_id), now_s)
+    for row in guests.select({node.name: node}, now_s, node=node.name):
+        guest_id, kind = row["vmid"], Kind(row["type"])
         path = f"{kind.value}.{guest_id}"
-        tags = {"object": kind.value, "vmid": str(guest_id), "nodename": owner, "host": row["name"]}
-        omitted = (*_NOT_SENT[kind], "" if row["template"] else "template")
+        tags = {"object": kind.value, "vmid": str(guest_id), "nodename": node.name, "host": row["name"]}
+        omitted = (*_NOT_SENT[kind], "adopted", "" if row["template"] else "template")
         fields = {
             key: value for key, value in row.items() if key not in omitted and isinstance(value, int | float | str)
         }

@@ -72,12 +72,12 @@ class Sender:
             if node and node.sample and "cpu" in node.sample.values:
                 break
             await asyncio.sleep(BEAT_S / 4)
-        guests = [*points.of_guests(node, sources.files, sources.balloons(), time.time())]
+        guests = [*points.of_guests(node, sources.guests, sources.balloons(), time.time())]
         storages = [*points.of_storages(node, sources.storages())]
         return [*await asyncio.to_thread(points.of_node, node.name, node.sample), *guests, *storages]
 
     def _fail(self, name: str, reason: str) -> None:
-        node = self._sources.files.node
+        node = self._sources.guests.node
         sentence = Message("{node} cannot send metrics to {name}. {reason}", node=node, name=name, reason=reason)
         if name not in self._failures:
             log.warning("%s", sentence)

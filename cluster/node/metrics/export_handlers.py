@@ -20,8 +20,7 @@ from cluster.guests.keys import Kind
 from cluster.model import ClusterState, NodeState, Sample
 from cluster.node.access import require
 from cluster.node.dispatch import handles
-from cluster.node.guests.config.files import GuestFiles
-from cluster.node.guests.status import listing
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.lifecycle import NodeService
 
 EVERY_S, READINGS_MAX = 60.0, 30
@@ -40,8 +39,8 @@ _RUNNING = {Kind.MACHINE: _VM, Kind.CONTAINER: _VM | {"disk_used": "disk"}}
 
 
 class MetricsExport(NodeService):
-    def __init__(self, state: Callable[[], ClusterState | None], files: GuestFiles) -> None:
-        self._state, self._files = state, files
+    def __init__(self, state: Callable[[], ClusterState | None], guests: GuestRows) -> None:
+        self._state, self._guests = state, guests
         self._history: deque[tuple[int, bytes]] = deque(maxlen=READINGS_MAX)
         self._sampled_s: dict[int, float] = {}
         self._traffic: defaultdict[int, dict[str, float]] = defaultdict(lambda: dict.fromkeys(_TRAFFIC, 0))
@@ -75,12 +74,11 @@ class MetricsExport(NodeService):
         nodes = state.nodes if (state := self._state()) else ()
         online = {each.name: each for each in nodes if each.online or each.local}
         objects = {each.name: self._of_node(each) if each.name in online else {} for each in nodes}
-        for guest_id, (node, kind) in self._files.ids().items():
-            if node in online:
-                row = listing.row(guest_id, online[node], kind, self._files.settings(guest_id), now_s)
-                names = _RUNNING[kind] if row["status"] == "running" else _STOPPED
-                objects[node][f"{kind.value}/{guest_id}"] = _renamed(row, names)
-        return {"time_s": int(now_s), "local_node": self._files.node, "nodes": objects}
+        for row in self._guests.select(online, now_s):
+            if row["node"] in online:
+                names = _RUNNING[Kind(row["type"])] if row["status"] == "running" else _STOPPED
+                objects[row["node"]][f"{row['type']}/{row['vmid']}"] = _renamed(row, names)
+        return {"time_s": int(now_s), "local_node": self._guests.node, "nodes": objects}
 
     def _of_node(self, node: NodeState) -> dict[str, dict[str, float]]:
         own = _renamed(node.sample.values, _NODE) | self._traffic[node.node_id] if node.sample else {}

@@ -133,12 +133,12 @@ class Surveyor:
         return list(map(self._files.here, self._files.own_ids()))
 
     async def migrants(self, wanted: Iterable[Found], source: Host, running: Iterable[int]) -> list[Migrant]:
-        migrants, running, users = [], set(running), cache(self._users)
+        migrants, running = [], set(running)
         for found in wanted:
             images = {}
             for volume in volumes_of(found.config):
                 if not is_of_host(volume) and not source.shares(volume) and (image := await self._image(volume)):
-                    others = users().get(volume, set()) - {found.guest_id}
+                    others = self._users(volume) - {found.guest_id}
                     with contextlib.suppress(NotFound, Unavailable):  # as if `_image` had failed
                         foreign = await foreign_data(self._volumes, volume, found.config)
                         images[volume] = replace(image, other_guest=min(others, default=None), foreign=foreign)
@@ -163,13 +163,14 @@ class Surveyor:
                 return False
         return True
 
-    def _users(self) -> dict[str, set[int]]:
-        """The guests that use each image on this node. A linked clone's name begins with that of its base."""
-        users: dict[str, set[int]] = {}
-        for found in self.machines():
-            for volume in filter(is_image, volumes_of(found.config)):
-                users.setdefault(base_of(volume) or volume, set()).add(found.guest_id)
-        return users
+    def _users(self, image: str) -> set[int]:
+        """The guests that use an image on this node. A linked clone's name begins with that of its base."""
+        candidates = map(self._files.here, self._files.containing(image.partition(":")[2]))
+        return {
+            found.guest_id
+            for found in candidates
+            if any(image == (base_of(each) or each) for each in filter(is_image, volumes_of(found.config)))
+        }
 
     async def _image(self, volume: str) -> Image | None:
         storage, _, name = volume.partition(":")

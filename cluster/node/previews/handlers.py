@@ -32,6 +32,7 @@ from cluster.node.previews import arrivals, backups, ha_rules
 from cluster.node.previews.failover import FailoverPreview
 from cluster.node.previews.subjects import Subjects
 from cluster.node.replication.replicas import shared
+from cluster.node.status.guest_states import state_on
 from cluster.replication.volumes import local_disks
 
 UNUSED_ID = 9_000_000_000  # above all guest IDs
@@ -61,7 +62,7 @@ class PreviewHandlers:
         found = self.files.find(request.vmid)
         old = next_start(found.config)
         new, sid = _changed(old, request.values), self.ha.files.sid(request.vmid) or ""
-        [stored] = self.jobs.guests(lambda guest_id, node: guest_id == request.vmid)
+        [stored] = self.jobs.guests(only=request.vmid)
         backup = [*backups.of_change(self.jobs.read(), *(replace(stored, values=each.main) for each in (old, new)))]
         if stored.is_template:
             return backup
@@ -148,7 +149,7 @@ class PreviewHandlers:
         return self.subjects.named(request.user, found)
 
     def _is_running(self, guest_id: int) -> bool:
-        return any(each.guest_id == guest_id for node in self.failover.nodes() for each in node.machines)
+        return any(state_on(node, guest_id) for node in self.failover.nodes())
 
     def _may_audit(self, user: str) -> bool:
         return self.rights.may(user, "/", "Sys.Audit")

@@ -21,6 +21,7 @@ from cluster.network.sdn.ipam import Ipam
 from cluster.node import proposals
 from cluster.node.guests.config.address_changes import describe, replacing
 from cluster.node.guests.config.files import Store
+from cluster.node.guests.config.index import GuestIndex
 from cluster.node.sdn.environment import Environment
 from cluster.replica.operations import AnyOperation
 
@@ -41,6 +42,7 @@ class AddressSync:
     ) -> None:
         self._node, self._store, self._environment = node, store, environment
         self._is_writable, self._now_s = is_writable, now_s
+        self._nodes = GuestIndex(lambda: store.tree, lambda guest_id: store.tree.guests[guest_id].node)
         self._changed = asyncio.Event()
         self._missing_since_s: dict[int, float] = {}
         self._logged: set[str] = set()
@@ -79,14 +81,15 @@ class AddressSync:
         if not any(vnet.subnets for vnet in sdn.vnets.values()):
             self._missing_since_s = {}
             return []
-        attached = self._environment.guests(sdn.vnets)
-        own = {each: attached.get(each, ("", Guest()))[1] for each, it in tree.guests.items() if it.node == self._node}
-        inputs = (sdn, tree.read(files.IPAM), own, set(tree.guests))
+        attached, nodes = self._environment.guests(sdn.vnets), self._nodes()
+        inputs = (sdn, tree.read(files.IPAM), attached, nodes)
         if inputs == self._settled and not self._missing_since_s:
             return []
         ipam = Ipam(tree.read(files.IPAM) or b"")
         book = AddressBook(sdn, ipam)
-        gone = self._gone(book.guest_ids() - tree.guests.keys())
+        concerned = (each for each in attached.keys() | book.guest_ids() if nodes.get(each) == self._node)
+        own = {each: attached.get(each, ("", Guest()))[1] for each in concerned}
+        gone = self._gone({each for each in book.guest_ids() if each not in nodes})
         for guest_id in gone:
             book.release(guest_id)
         self._log({f"Guest {each}, {describe(one)}" for each in sorted(own) for one in book.assign(each, own[each])})

@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import ipaddress
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from functools import lru_cache
 from pathlib import Path
 
 from cluster.formats.text import read_text
@@ -18,6 +19,7 @@ from cluster.network.sdn.validation import Host, Hosts
 from cluster.node.guest_networks.reports import VnetReports
 from cluster.node.guests.config.address_changes import stored_guest
 from cluster.node.guests.config.files import Store
+from cluster.node.guests.config.index import GuestIndex
 from cluster.replica.machine import CONFIGURATION
 
 _BRIDGE = re.compile(r"(?i)bridge\s*=\s*(\w+)")
@@ -30,7 +32,7 @@ class Environment:
 
     def __init__(self, store: Store, reports: VnetReports, port: int, ssh_folder: Path = Path("/etc/ssh")) -> None:
         self._store, self._reports, self._port, self._ssh_folder = store, reports, port, ssh_folder
-        self._parsed: dict[int, tuple[bytes, frozenset[str], Guest | None]] = {}
+        self._on_vnets = lru_cache(maxsize=2)(self._index)  # for the applied VNets and the pending ones
 
     def hosts(self) -> Hosts:
         nodes = dict.fromkeys(self._reports.nodes(), Host())
@@ -62,16 +64,15 @@ class Environment:
     def usage(self, vnets: Collection[str]) -> Usage:
         return Usage(self.guests(vnets), allocations(self._store.tree.read))
 
-    def guests(self, vnets: Collection[str]) -> dict[int, tuple[str, Guest]]:
+    def guests(self, vnets: Collection[str]) -> Mapping[int, tuple[str, Guest]]:
         """The node and NICs of each guest whose config names one of the VNets. Other configs are not parsed."""
-        tree, parsed, found = self._store.tree, {}, {}
-        for guest_id, entry in sorted(tree.guests.items()):
-            data, known = tree.entries[entry.inode].data or b"", self._parsed.get(guest_id)
-            if known is None or known[0] != data:
-                known = (data, frozenset(_BRIDGE.findall(read_text(data).text)), None)
-            if any(bridge in vnets for bridge in known[1]):
-                guest = known[2] or stored_guest(tree, guest_id)
-                known, found[guest_id] = (data, known[1], guest), (entry.node, guest)
-            parsed[guest_id] = known
-        self._parsed = parsed
-        return found
+        return self._on_vnets(frozenset(vnets))()
+
+    def _index(self, vnets: frozenset[str]) -> GuestIndex[tuple[str, Guest]]:
+        def attached(guest_id: int) -> tuple[str, Guest] | None:
+            tree = self._store.tree
+            entry = tree.guests[guest_id]
+            bridges = _BRIDGE.findall(read_text(tree.entries[entry.inode].data or b"").text)
+            return None if vnets.isdisjoint(bridges) else (entry.node, stored_guest(tree, guest_id))
+
+        return GuestIndex(lambda: self._store.tree, attached)

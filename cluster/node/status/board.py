@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from cluster.engine.base import Delivered, GroupChanged
 from cluster.model import LinkState, MachineState, RingId, Sample, StorageState, TotemState, Unmet, WitnessSeen, runs
 from cluster.node.signals import Signal
+from cluster.node.status.guest_states import by_id
 from cluster.node.status.messages import (
     Announcement,
     AnyMessage,
@@ -46,6 +47,7 @@ class Card:
     clock_apart_s: int = 0
     storages: tuple[StorageState, ...] = ()
     machines: tuple[MachineState, ...] = ()
+    running_guests: int = 0
     no_machines: str = ""
     emulates: bool = False
     simulates: bool = False
@@ -101,6 +103,7 @@ class Board:
                 card.addresses = () if card.online else card.addresses  # they may have changed while it was away
                 card.link_states, card.totem, card.witness, card.storages = (), None, None, ()
                 card.machines, card.no_machines, card.waiting, card.guest_addresses = (), "", (), ()
+                card.running_guests = 0
         self.members_before, self.members = self.members, members
         if arrived:
             self.member_joined.emit()
@@ -114,12 +117,13 @@ class Board:
                 self.card(node_id).storages = message.storages
                 self.measured()
             case Machines():
-                card = self.card(node_id)
-                is_same = (runs(card.machines), card.waiting) == (runs(message.machines), message.waiting)
+                card, machines = self.card(node_id), by_id(message.machines)
+                is_same = (runs(card.machines), card.waiting) == (runs(machines), message.waiting)
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
-                card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
+                card.machines, card.no_machines, card.emulates = machines, message.problem, message.emulated
                 card.simulates, card.guest_addresses = message.simulated, message.addresses
                 card.unmet = message.unmet
+                card.running_guests = sum(each.run == "running" for each in machines)
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)

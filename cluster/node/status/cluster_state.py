@@ -107,6 +107,8 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Rep
         trends=trends,
         storages=card.storages,
         machines=card.machines,
+        running_guests=card.running_guests,
+        paused_guests=len(card.machines) - card.running_guests,
         no_machines=card.no_machines,
         emulates=card.emulates,
         unmet=card.unmet,

@@ -6,11 +6,13 @@ import asyncio
 import time
 from collections.abc import AsyncGenerator, Mapping
 from dataclasses import dataclass
+from typing import cast
 
 from cluster import version
 from cluster.control import status_requests as requests
 from cluster.control.request import as_plain
 from cluster.errors import Busy, NotFound
+from cluster.formats.key_values import read_key_values
 from cluster.health.advice import advice
 from cluster.health.summary import health
 from cluster.model import Change
@@ -20,6 +22,7 @@ from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.host.facts import read_facts
 from cluster.node.host.interfaces import list_interfaces
 from cluster.node.options import Options
+from cluster.node.status.guest_states import with_state_of
 from cluster.node.status.keys import StatusKeys
 from cluster.node.status.publisher import Publisher
 from cluster.node.status.refresh import StateRefresh
@@ -41,12 +44,15 @@ class StatusHandlers:
     keys: StatusKeys
 
     @handles(requests.Version, require.no_user)
-    async def get_version(self, request: requests.Version) -> version.ApiVersion:
-        return version.api_version()
+    async def get_version(self, request: requests.Version) -> requests.NodeVersion:
+        found = cast(requests.NodeVersion, version.api_version())
+        if "console" in (options := read_key_values(self.store.tree.read("datacenter.cfg") or b"").values):
+            found["console"] = options["console"]
+        return found
 
     @handles(requests.Status, require.no_user)
     async def status(self, request: requests.Status) -> requests.Snapshot:
-        return self._snapshot()
+        return self._snapshot(request.states_of)
 
     @handles(requests.Subscribe, require.no_user)
     async def subscribe(self, request: requests.Subscribe) -> AsyncGenerator[Mapping[str, object], None]:
@@ -90,12 +96,15 @@ class StatusHandlers:
     async def facts(self, request: requests.NodeFacts) -> dict[str, object]:
         return await asyncio.to_thread(read_facts)
 
-    def _snapshot(self) -> requests.Snapshot:
+    def _snapshot(self, states_of: int | None) -> requests.Snapshot:
         self.refresh.now()
+        state = self.publisher.state
+        if state is not None and states_of != requests.EVERY_GUEST:
+            state = with_state_of(state, states_of)
         return {
             "number": self.publisher.number,
             "source": self.publisher.source,
-            "cluster": as_plain(self.publisher.state),
+            "cluster": as_plain(state),
             "tasks": as_plain(self.task_board.rows()[:TASKS_MAX]),
         }
 
@@ -112,7 +121,7 @@ class StatusHandlers:
 
         unsubscribe = self.publisher.subscribe(on_change)
         try:
-            yield self._snapshot()
+            yield self._snapshot(requests.EVERY_GUEST)
             while (change := await backlog.get()) is not None:
                 yield as_plain(change)
             raise Busy("This subscriber reads too slowly; subscribe again for a new snapshot.")

@@ -79,5 +79,14 @@ def _bare(state: ClusterState) -> ClusterState:
 
 def without_figures(node: NodeState) -> NodeState:
     return replace(
-        node, sample=None, link_states=(), totem=None, clock_apart_s=0, trends=Trends(), storages=(), machines=()
+        node,
+        sample=None,
+        link_states=(),
+        totem=None,
+        clock_apart_s=0,
+        trends=Trends(),
+        storages=(),
+        machines=(),
+        running_guests=0,
+        paused_guests=0,
     )

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from cluster.access import pools
 from cluster.control.storage_requests import Pool, PoolAdd, PoolChange, PoolGuest, PoolRemove, Pools
 from cluster.errors import wrong_field
+from cluster.formats.bounds import is_whole
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.directory import Directory, Draft
@@ -107,7 +108,8 @@ class PoolHandlers:
     @handles(PoolRemove, _may_allocate)
     async def remove(self, request: PoolRemove) -> None:
         def edit(draft: Draft) -> None:
-            guests = {str(each) for each in draft.tree.guests}
+            members = pools.pool(draft.users, request.poolid).guests
+            guests = {each for each in members if is_whole(each) and int(each) in draft.tree.guests}
             pools.remove(draft.users, request.poolid, guests, {each.name for each in self.storages.all()})
 
         await self.directory.change(edit, user=request.user)

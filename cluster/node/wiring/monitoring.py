@@ -36,9 +36,9 @@ class MonitoringServices(AdministrationServices):
             self.environment.sampler(self.guests.watcher.states),
             lambda: self.security_updates.values() | self.ceph_loader.memory_values(),
         )
-        self.metrics_export = MetricsExport(self.publisher.current, self.guests.files)
+        self.metrics_export = MetricsExport(self.publisher.current, self.guests.rows)
         self.board.sampled.connect(self.metrics_export.on_sample)
-        sources = Sources(self.publisher.current, self.guests.files, self.guests.watcher.balloons, self.storages.all)
+        sources = Sources(self.publisher.current, self.guests.rows, self.guests.watcher.balloons, self.storages.all)
         self.metric_servers = MetricServers(store, sources)
         self.host_notes = HostNotes(
             options.name,

@@ -73,11 +73,6 @@ async def options(call: Call, _asked: NoParameters) -> dict[str, Any]:
     return {**defaults, **shown, "allowed-tags": tags}
 
 
-async def default_console(call: Call) -> dict[str, str]:
-    kept, _digest = await _read(call)
-    return {"console": OPTIONS["console"].value_of(kept.values["console"])} if "console" in kept.values else {}
-
-
 async def tag_access(call: Call) -> TagAccess:
     kept, _digest = await _read(call)
     return TagAccess.of(kept.values)

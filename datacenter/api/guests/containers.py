@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any, Literal
 
 import msgspec
@@ -33,7 +34,7 @@ GUEST = PATH + "/{vmid}"
 _MODULES = (adoption, guest_consoles, guest_disks, guest_settings, guest_snapshots, guest_usage, vms, migration)
 _OF_MACHINES = {(each.method, each.path): each for module in _MODULES for each in module.ENDPOINTS}
 _SAME = {
-    "GET": "/config /pending /snapshot /snapshot/{snapname}/config /rrddata /feature /vncwebsocket",
+    "GET": "/pending /snapshot /snapshot/{snapname}/config /rrddata /feature /vncwebsocket",
     "POST": "/status/stop /status/shutdown /status/reboot /status/suspend /status/resume /snapshot"
     " /snapshot/{snapname}/rollback /termproxy /give-back",
     "PUT": "/resize /snapshot/{snapname}/config",
@@ -103,7 +104,7 @@ async def listing(call: Call, params: vms.ListParameters) -> list[dict[str, Any]
 
 
 async def current(call: Call, params: OfGuest) -> dict[str, Any]:
-    row = await vms.current(call, params)
+    row = await vms.current(call, params, "lxc")
     del row["qmpstatus"]
     return row | {"type": "lxc"}
 
@@ -209,7 +210,9 @@ ENDPOINTS = (
     _as_for_machines("POST", "", handler=create,
                      parameters=with_keys("NewContainer", ContainerCreation, CONTAINER_KEYS)),
     *(_of_one(method, below) for method, paths in _SAME.items() for below in paths.split()),
-    _of_one("PUT", "/config", parameters=with_keys("ChangedContainer", guest_settings.Change, CONTAINER_KEYS)),
+    _of_one("GET", "/config", handler=partial(guest_settings.config, type_="lxc")),
+    _of_one("PUT", "/config", handler=partial(guest_settings.change, type_="lxc"),
+            parameters=with_keys("ChangedContainer", guest_settings.Change, CONTAINER_KEYS)),
     _of_one("GET", "/status/current", handler=current),
     _of_one("POST", "/status/start", handler=start, parameters=ContainerStart),
     _of_one("POST", "/clone", handler=clone, parameters=ContainerClone),

@@ -18,7 +18,7 @@ from cluster.guests.pending import pending_rows, with_pending
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
-from datacenter.api.guests.vms import AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, begun, post
+from datacenter.api.guests.vms import AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, begun, check_type, post
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within, perm
@@ -198,8 +198,8 @@ async def restore(call: Call, params: Any, archive: str, type_: str, **more: Any
     return await begun(request)
 
 
-async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
-    found = await gateway.call(requests.GuestConfig(params.vmid, params.snapshot or "", user=call.user))
+async def config(call: Call, params: ConfigParameters, type_: str = "qemu") -> dict[str, Any]:
+    found = await gateway.call(requests.GuestConfig(params.vmid, params.snapshot or "", call.user, type_))
     values = dict(found["values"])
     if not params.current and not params.snapshot:
         values = with_pending(values, found["pending"])
@@ -219,21 +219,22 @@ def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[di
     ]
 
 
-async def change(call: Call, params: Any) -> None:
+async def change(call: Call, params: Any, type_: str = "qemu") -> None:
     """`delete=lock` alone removes a lock that no task holds any more."""
     if listed(params.delete or "") == ["lock"] and not given(params) and not params.revert:
+        await check_type(call, params, type_)
         with contextlib.suppress(NotFound):  # without a lock, it is an ordinary change
             await gateway.call(requests.UnlockGuest(params.vmid, call.user, params.digest or ""))
             return
-    await gateway.call(_change_request(call, params, background=False), timeout_s=TASK_TIMEOUT_S)
+    await gateway.call(_change_request(call, params, type_, background=False), timeout_s=TASK_TIMEOUT_S)
 
 
 async def change_later(call: Call, params: Any) -> str:
-    found = await gateway.call(_change_request(call, params, background=True), timeout_s=TASK_TIMEOUT_S)
+    found = await gateway.call(_change_request(call, params, "qemu", background=True), timeout_s=TASK_TIMEOUT_S)
     return found["upid"]
 
 
-def _change_request(call: Call, params: Any, background: bool) -> requests.ChangeGuest:
+def _change_request(call: Call, params: Any, type_: str, background: bool) -> requests.ChangeGuest:
     delete, revert = listed(params.delete or ""), listed(params.revert or "")
     values = given(params)
     if not values and not delete and not revert:
@@ -248,6 +249,7 @@ def _change_request(call: Call, params: Any, background: bool) -> requests.Chang
         background,
         user=call.user,
         skip_lock=params.skiplock,
+        type=type_,
     )
 
 
@@ -315,8 +317,10 @@ ENDPOINTS = (
     Endpoint(
         "POST", PATH, "Create a VM.", create, MAKE, NewGuest, Upid, on_node=True,
     ),
-    Endpoint("GET", f"{GUEST}/config", "Get the configuration of a VM.", config, AUDIT, ConfigParameters, ConfigRow),
-    Endpoint("PUT", f"{GUEST}/config", "Update the configuration of a VM.", change, CONFIG, ChangedGuest, on_node=True),
+    Endpoint("GET", f"{GUEST}/config", "Get the configuration of a VM.", config, AUDIT, ConfigParameters, ConfigRow,
+             checks_guest_type=True),
+    Endpoint("PUT", f"{GUEST}/config", "Update the configuration of a VM.", change, CONFIG, ChangedGuest, on_node=True,
+             checks_guest_type=True),
     post("/config", "Update the configuration of a VM in a background task.", change_later, CONFIG, ChangedGuest),
     Endpoint(
         "GET", f"{GUEST}/pending", "Get the configuration of a VM, including changes pending until the next start.",

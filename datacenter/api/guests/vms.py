@@ -80,19 +80,17 @@ class GuestRow(OpenRow, kw_only=True):
 
 
 async def machines(call: Call, params: ListParameters, type_: str = "qemu") -> list[dict[str, Any]]:
-    rows = [row for row in await gateway.call(requests.Guests(call.user)) if row["node"] == params.node]
-    rows = [row for row in rows if row["type"] == type_]
+    rows = await gateway.call(requests.Guests(call.user, node=params.node, type=type_))
     if not params.full:
         return [listed_row(row) for row in rows]
     details = await _details(call)
     return [_full_row(row, details) for row in rows]
 
 
-async def current(call: Call, params: OfGuest) -> dict[str, Any]:
-    """A missing guest is reported with the same text as a missing config."""
-    row = next((row for row in await gateway.call(requests.Guests(call.user)) if row["vmid"] == params.vmid), None)
-    if row is None or row["node"] != params.node:
-        raise NotFound(f"Configuration file 'nodes/{params.node}/qemu-server/{params.vmid}.conf' does not exist")
+async def current(call: Call, params: OfGuest, type_: str = "qemu") -> dict[str, Any]:
+    row = next(iter(await gateway.call(requests.Guests(call.user, params.vmid, params.node, type_))), None)
+    if row is None:
+        raise _missing(params, type_)
     ha = {"managed": int(row["hastate"] != "ignored"), "state": row["hastate"]} if "hastate" in row else {"managed": 0}
     return _full_row(row, await _details(call, params.vmid) if row["status"] == "running" else {}) | {"ha": ha}
 
@@ -107,8 +105,12 @@ def _full_row(row: requests.GuestStatus, details: dict[int, dict[str, Any]]) -> 
 
 def listed_row(row: requests.GuestStatus) -> dict[str, Any]:
     """A node's list omits these fields, and `template` unless it is set."""
-    dropped = {"node", "type", "qmpstatus", "pool"} | (set() if row.get("template") else {"template"})
-    return {key: value for key, value in row.items() if key not in dropped and value is not None}
+    listed: dict[str, Any] = dict(row)
+    for key in ("node", "type", "qmpstatus", "pool"):
+        listed.pop(key, None)
+    if not listed["template"]:
+        del listed["template"]
+    return listed
 
 
 async def start_vm(call: Call, params: StartParameters) -> str:
@@ -162,6 +164,15 @@ async def begun(request: Request[TaskStarted]) -> str:
     return (await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"]
 
 
+async def check_type(call: Call, params: OfGuest, type_: str) -> None:
+    if await gateway.call(GuestKind(params.vmid, call.user)) not in (type_, None):
+        raise _missing(params, type_)
+
+
+def _missing(params: OfGuest, type_: str) -> NotFound:
+    return NotFound(f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist")
+
+
 def of_its_kind(endpoint: Endpoint) -> Endpoint:
     """A container is not found below `qemu`, nor a VM below `lxc`."""
     type_ = next((each for each in FOLDERS if f"/{each}/{{vmid}}" in endpoint.path), None)
@@ -169,10 +180,8 @@ def of_its_kind(endpoint: Endpoint) -> Endpoint:
         return endpoint
 
     async def checked(call: Call, params: Any) -> Any:
-        if await gateway.call(GuestKind(params.vmid, call.user)) not in (type_, None):
-            raise NotFound(
-                f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist"
-            )
+        if not endpoint.checks_guest_type:
+            await check_type(call, params, type_)
         with reported_as(type_, params.vmid):
             return await endpoint.handler(call, params)
 
@@ -204,6 +213,7 @@ ENDPOINTS = (
         OfGuest,
         GuestRow,
         prefers_node=lambda _query: True,
+        checks_guest_type=True,
     ),
     post("/status/start", "Start a VM.", start_vm, POWER, StartParameters),
     post("/status/stop", "Stop a VM immediately, without a graceful shutdown.", stop, POWER, StopParameters),

@@ -128,7 +128,7 @@ async def nodes(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
 
 
 async def node_version(call: Call, _asked: NodeParameters) -> dict[str, Any]:
-    return await version(call, NoParameters())
+    return {key: value for key, value in (await version(call, NoParameters())).items() if key != "console"}
 
 
 async def status(_call: Call, asked: NodeParameters) -> dict[str, Any]:

@@ -103,24 +103,31 @@ async def cluster_status(_call: Call, _asked: NoParameters) -> list[dict[str, An
 
 
 async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
-    rows: list[Any] = []
-    if asked.type in (None, "node"):
-        rows += await node_rows(call)
-    if asked.type in (None, "vm"):
-        rows += await guest_rows(call)
-    if asked.type in (None, "storage"):
-        rows += await storages.resource_storages(call)
-    if asked.type in (None, "sdn"):
-        zones = await gateway.call(ZoneStatuses(call.user))
-        rows += map(_sdn_row, zones)
-    if asked.type is None:
-        rows += await _host_network_rows(call)
-        rows += (_network_row(each["node"], each["zone"], each["status"]) for each in zones)
-        rows += [
-            {"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]}
-            for pool in await pools.visible_pools(call)
-        ]
-    return rows
+    match asked.type:
+        case "node":
+            return await node_rows(call)
+        case "vm":
+            return await guest_rows(call)
+        case "storage":
+            return await storages.resource_storages(call)
+        case "sdn":
+            return [*map(_sdn_row, await gateway.call(ZoneStatuses(call.user)))]
+    state, guests, storage_rows, zones, visible_pools = await gateway.together(
+        cluster_state(),
+        guest_rows(call),
+        storages.resource_storages(call),
+        gateway.call(ZoneStatuses(call.user)),
+        pools.visible_pools(call),
+    )
+    return [
+        *await _node_rows(call, state),
+        *guests,
+        *storage_rows,
+        *map(_sdn_row, zones),
+        *await _host_network_rows(call, state),
+        *(_network_row(each["node"], each["zone"], each["status"]) for each in zones),
+        *({"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]} for pool in visible_pools),
+    ]
 
 
 def _sdn_row(zone: ZoneStatusRow) -> dict[str, Any]:
@@ -134,18 +141,22 @@ def _network_row(node: str, zone: str, status: str) -> dict[str, Any]:
     return row | {"node": node, "status": status}
 
 
-async def _host_network_rows(call: Call) -> list[dict[str, Any]]:
+async def _host_network_rows(call: Call, state: ClusterState) -> list[dict[str, Any]]:
     """The zone that stands for each node's own bridges."""
     if not await permitted(call, perm(f"/sdn/zones/{HOST_ZONE}", "SDN.Audit")):
         return []
-    return [_network_row(node.name, HOST_ZONE, "ok") for node in (await cluster_state()).guest_nodes]
+    return [_network_row(node.name, HOST_ZONE, "ok") for node in state.guest_nodes]
 
 
 async def node_rows(call: Call) -> list[dict[str, Any]]:
-    """Every node; with figures those that the caller may look at."""
+    return await _node_rows(call, await cluster_state())
+
+
+async def _node_rows(call: Call, state: ClusterState) -> list[dict[str, Any]]:
+    """Every node. Those that the caller may audit have their usage."""
     return [
         node_row(node) | (node_figures(node) if await permitted(call, NODE_AUDIT.at({"node": node.name})) else {})
-        for node in (await cluster_state()).nodes
+        for node in state.nodes
     ]
 
 

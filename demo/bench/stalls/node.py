@@ -55,13 +55,13 @@ class Node:
             password_hash_file=PASSWORD,
         )
         site.configure(options.socket, "")
-        self._daemon = Daemon(options)
+        self.daemon = Daemon(options)
         self._network = asyncio.create_task(self._hurry_network())
-        await self._daemon.start()
+        await self.daemon.start()
         async with asyncio.timeout(DEADLINE_S):
             while "nodes/alpha/pve-ssl.pem" not in self._files():  # noqa: ASYNC110 - no event reports it
                 await asyncio.sleep(0.01)
-        with self._daemon.volumes.simulation(self._daemon.storages.here("local")) as volumes:
+        with self.daemon.volumes.simulation(self.daemon.storages.here("local")) as volumes:
             assert volumes is not None
             for name in examples.FILES:
                 volumes.kept[name] = Volume(name, name.partition("/")[0], "raw", 1 << 20, 0, 0, None)
@@ -75,11 +75,16 @@ class Node:
         self.found["<backup>"], self.found["<ct-backup>"] = (
             f"local:{volumes.list('backup', guest)[0].name}" for guest in (100, 200)
         )
-        self.found["<upid>"] = self._daemon.tasks.list()[0].upid
+        self.found["<upid>"] = self.daemon.tasks.list()[0].upid
         written = await gateway.call(StoreWrite("old", b"old"))
         self.found["<revision>"] = ".".join(map(str, written["revision"]))
-        self._volumes, self._saved_volumes = volumes, copy.deepcopy(volumes)
-        self._saved, self._version = self._files(), self._daemon.local_store.tree.version
+        self._volumes = volumes
+        await self.save()
+
+    async def save(self) -> None:
+        """Makes the present state the one that `restore` returns to."""
+        self._saved_volumes, self._running = copy.deepcopy(self._volumes), set(await self.daemon.hypervisor.running())
+        self._saved, self._version = self._files(), self.daemon.local_store.tree.version
 
     async def deploy_ceph(self) -> None:
         """From then on, the simulated Ceph is restored too."""
@@ -91,15 +96,15 @@ class Node:
 
     async def stop(self) -> None:
         await gateway.client().close()
-        await self._daemon.stop()
+        await self.daemon.stop()
         self._network.cancel()
         shutil.rmtree(STATE)
 
     async def _hurry_network(self) -> None:
         """The simulated network alone delivers only every 25 ms."""
-        assert self._daemon.environment.world is not None
+        assert self.daemon.environment.world is not None
         while True:
-            self._daemon.environment.world.network.run_for(20)
+            self.daemon.environment.world.network.run_for(20)
             await asyncio.sleep(0.0005)
 
     async def call(self, endpoint: Endpoint, given: dict[str, Any], user: str, wait_s: float) -> None:
@@ -113,7 +118,7 @@ class Node:
             async with asyncio.timeout(wait_s):
                 result = await endpoint.handler(call, parameters.read(endpoint.parameters, given))
         envelope.success("json", result)
-        tasks = self._daemon.tasks
+        tasks = self.daemon.tasks
         for task in [each for each in tasks.list() if not each.end_time_s]:
             with contextlib.suppress(QuireError):
                 await tasks.wait(task.upid, wait_s)
@@ -131,15 +136,15 @@ class Node:
         await self.call(endpoint, given, examples.ROOT, DEADLINE_S)
 
     async def restore(self) -> None:
-        members = self._daemon.local_store.tree.read("corosync.conf")
-        if self._daemon.background.ended.is_set() or members != self._saved["corosync.conf"]:
+        members = self.daemon.local_store.tree.read("corosync.conf")
+        if self.daemon.background.ended.is_set() or members != self._saved["corosync.conf"]:
             await self.stop()
             await self.start()
             gc.collect()  # or the old daemon would count towards a later request
             return
-        daemon = self._daemon
+        daemon = self.daemon
         for host in (daemon.hypervisor, daemon.guests.containers.host):
-            for guest_id in await host.running():
+            for guest_id in (await host.running()).keys() - self._running:
                 await host.stop(guest_id)
         for file, data in self._ceph.items():
             file.write_bytes(data)
@@ -164,5 +169,5 @@ class Node:
         self._version = daemon.local_store.tree.version
 
     def _files(self) -> dict[str, bytes]:
-        tree = self._daemon.local_store.tree
+        tree = self.daemon.local_store.tree
         return {tree.path_of(each.inode): each.data for each in tree.entries.values() if each.data is not None}

@@ -3,8 +3,7 @@
 import pytest
 
 from cluster.guests.keys import Kind
-from cluster.model import NodeState
-from cluster.node.guests.status.listing import row
+from cluster.node.guests.status.listing import stopped_row
 
 DISKS = {
     "efidisk0": "local:100/efi.raw,size=528K",
@@ -18,4 +17,4 @@ DISKS = {
     ("boot", "gib"), [({"boot": "order=ide2;net0;sata0;scsi0"}, 2), ({"bootdisk": "sata0"}, 2), ({}, 8)]
 )
 def test_maxdisk_is_the_size_of_the_boot_disk(boot: dict[str, str], gib: int) -> None:
-    assert row(100, NodeState("alpha", 1, 1, local=True), Kind.MACHINE, DISKS | boot, 0)["maxdisk"] == gib << 30
+    assert stopped_row(100, "alpha", Kind.MACHINE, DISKS | boot)["maxdisk"] == gib << 30

@@ -20,7 +20,7 @@ async def office(tmp_path):
 
 async def test_attaching_many_disks_reads_each_config_once(office):
     ownership = office.disks.ownership
-    with patch.object(ownership, "_configs", wraps=ownership._configs) as scan:
+    with patch.object(office.files, "containing", wraps=office.files.containing) as scan:
         ownership.check_attachable(101, DISKS)
     assert scan.call_count == 1
 

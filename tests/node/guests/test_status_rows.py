@@ -6,10 +6,14 @@ from cluster.guests.keys import Kind
 from cluster.model import FileSystem, MachineState, NodeState, Sample
 from cluster.node.guests.status.addresses import configured
 from cluster.node.guests.status.file_systems import fullest
-from cluster.node.guests.status.listing import cores_and_memory, row
+from cluster.node.guests.status.listing import cores_and_memory, current_row, stopped_row
 
 STATE = MachineState(100, "paused", 400, 1.5, 11, 12, 13, 14, 15, 16, 17, 18, 19)
 NODE = NodeState("beta", 2, 1, online=True, sample=Sample(0, {"maxcpu": 12}), machines=(STATE,))
+
+
+def row(guest_id, node, kind, values, now_s):
+    return current_row(stopped_row(guest_id, node.name, kind, values), node, node.machines[0], now_s)
 
 
 def test_a_vms_row():

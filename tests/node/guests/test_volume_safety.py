@@ -7,6 +7,7 @@ import pytest
 from cluster.control import guest_requests as ask
 from cluster.control.storage_requests import StorageAdd, VolumeRemove
 from cluster.errors import Conflict, Forbidden, InvalidInput
+from cluster.replica.operations import Write
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
@@ -75,6 +76,12 @@ async def test_the_owner_cannot_delete_a_disk_that_another_guest_uses(office, na
     await office.ask(ask.ChangeGuest(100, delete=["scsi0"], force=True))
     with pytest.raises(Conflict, match="VM 101"):
         await office.ask(ask.ChangeGuest(100, delete=["unused0"]))
+    await office.done(ask.DestroyGuest(100, for_good=True))
+    assert images(office) == ["vm-100-disk-0.qcow2"]
+
+
+async def test_a_config_in_utf_16_protects_the_disks_that_it_names(office):
+    await office.node.change(Write("nodes/alpha/qemu-server/101.conf", f"scsi0: {DISK}\n".encode("utf-16")))
     await office.done(ask.DestroyGuest(100, for_good=True))
     assert images(office) == ["vm-100-disk-0.qcow2"]
 

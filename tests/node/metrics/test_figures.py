@@ -5,6 +5,7 @@ from types import SimpleNamespace as Values
 
 from cluster.control.metrics_requests import CurrentMetrics
 from cluster.model import ClusterState, MachineState, NodeState, Sample, StorageState
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.metrics import samplers
 from cluster.node.metrics.export_handlers import MetricsExport
 from tests.node.stored import guest_files
@@ -89,7 +90,7 @@ async def test_the_export_has_proxmox_ves_names_and_counts_traffic_without_gaps(
             "beta/lxc/102": "cores: 1\n",
         }
     )
-    export = MetricsExport(lambda: ClusterState("alpha", nodes=(alpha, beta)), files)
+    export = MetricsExport(lambda: ClusterState("alpha", nodes=(alpha, beta)), GuestRows(files))
     for time_s in (1000, 1002, 1005, 2000, 1500):  # five seconds, a gap, and a clock that was set back
         export.on_sample(1, Sample(time_s, figures))
     reading = await export.current(CurrentMetrics(user="root@pam"))

@@ -48,10 +48,13 @@ class JobFiles:
         self,
         wanted: Callable[[int, str], bool] = lambda guest_id, node: True,
         *,
+        only: int = 0,
         with_settings: bool = True,
         with_temporary: bool = False,
     ) -> list[Guest]:
-        tree = self.store.tree
+        tree, places = self.store.tree, self._guests.ids()
+        if only:
+            places = {only: places[only]} if only in places else {}
         pools = _pools(tree.read(user_cfg.PATH) or b"")
         return [
             Guest(
@@ -62,7 +65,7 @@ class JobFiles:
                 self._guests.settings(guest_id) if with_settings else {},
                 record.parse(tree.read(record.path_of(guest_id))),
             )
-            for guest_id, (node, kind) in self._guests.ids().items()
+            for guest_id, (node, kind) in places.items()
             if wanted(guest_id, node) and (with_temporary or not self._guests.is_temporary(guest_id))
         ]
 

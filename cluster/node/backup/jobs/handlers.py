@@ -89,7 +89,7 @@ class JobHandlers:
     @handles(requests.BackupCoverage, require.active_user)
     async def coverage(self, request: requests.BackupCoverage) -> list[requests.Coverage]:
         may_see = partial(may_see_backups, self.rights, request.user)
-        return list(self.jobs.overview.coverage(lambda guest_id: request.vmid in (0, guest_id) and may_see(guest_id)))
+        return list(self.jobs.overview.coverage(may_see, request.vmid))
 
     @handles(requests.ExcludeGuest, _MODIFY)
     async def exclude(self, request: requests.ExcludeGuest) -> None:

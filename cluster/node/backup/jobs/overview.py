@@ -60,8 +60,8 @@ class Overview:
         deleted = sorted(job.ids("vmid") - {each.guest_id for each in guests})
         return [*rows, *(JobGuest(id=guest_id, type="unknown") for guest_id in deleted)]
 
-    def coverage(self, wanted: Callable[[int], bool]) -> Iterator[Coverage]:
-        file, guests = self._files.read(), self._files.guests(lambda guest_id, _node: wanted(guest_id))
+    def coverage(self, wanted: Callable[[int], bool], only: int = 0) -> Iterator[Coverage]:
+        file, guests = self._files.read(), self._files.guests(lambda guest_id, _node: wanted(guest_id), only=only)
         jobs = coverage.jobs_by_guest(file, guests)
         for guest in guests:
             standing = coverage.standing(guest, jobs[guest.guest_id], file, self._now_s())

@@ -5,13 +5,17 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable, Mapping, Sequence, Set
 from dataclasses import dataclass
+from functools import partial
+from itertools import compress, repeat
+from operator import contains
 from typing import TypeVar
 
 from cluster.availability import status, store_copies
 from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, read_modify_write
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
+from cluster.formats.text import read_text
 from cluster.guests import adoption, cloud_init, creation
-from cluster.guests.config import GuestConfig, Values, parse, render
+from cluster.guests.config import CODE_PAGE, GuestConfig, Values, parse, render
 from cluster.guests.identifiers import Identifiers, allowed
 from cluster.guests.keys import Kind
 from cluster.guests.tags import TagStyle, read_style
@@ -22,6 +26,7 @@ from cluster.node.guests.config import trash
 from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, AddressChanges
 from cluster.node.guests.config.address_changes import Store as Store
 from cluster.node.guests.config.forced_deletions import ForcedDeletions
+from cluster.node.guests.config.index import GuestIndex
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
 from cluster.replication import orphans
@@ -55,15 +60,17 @@ class GuestFiles:
         self.addresses = AddressChanges(store)
         self.forced = ForcedDeletions(store)
         self._listed: dict[int, tuple[bytes, Values]] = {}
-        self._ids, self._own_ids = self.cached(self._scan_ids), self.cached(self._scan_own_ids)
-        self._adopted = self.cached(self._scan_adopted)
+        self._ids = self.index(self._place)
+        self._own_ids = self.index(lambda guest_id: self.is_here(guest_id) or None)
+        self._texts = self.index(lambda guest_id: searchable(self._read(guest_id)[3]))
+        self._adopted = {kind: self.index(partial(self._adopted_as, kind)) for kind in Kind}
 
     @property
     def node(self) -> str:
         return self._node
 
     def cached(self, compute: Callable[[], T]) -> Callable[[], T]:
-        """Wrap `compute` so that it runs again only after the store has changed. Periodic loops must use this."""
+        """Wrap `compute` so that it runs again only after the store has changed. For guest configs, use `index`."""
         last: tuple[Tree, int, T] | None = None
 
         def current() -> T:
@@ -75,16 +82,17 @@ class GuestFiles:
 
         return current
 
+    def index(self, compute: Callable[[int], T | None]) -> GuestIndex[T]:
+        """Wrap `compute`, which takes a guest's ID, so that it runs again only for guests whose config has changed."""
+        return GuestIndex(lambda: self._store.tree, lambda each: compute(each) if self.kind(each) else None)
+
     def ids(self) -> Mapping[int, tuple[str, Kind]]:
         """The node and kind of every guest in the cluster, in ID order."""
         return self._ids()
 
-    def _scan_ids(self) -> dict[int, tuple[str, Kind]]:
-        return {
-            guest_id: (guest.node, KINDS[guest.kind])
-            for guest_id, guest in sorted(self._store.tree.guests.items())
-            if guest.kind in KINDS
-        }
+    def _place(self, guest_id: int) -> tuple[str, Kind]:
+        guest = self._store.tree.guests[guest_id]
+        return guest.node, KINDS[guest.kind]
 
     def taken_ids(self) -> set[int]:
         """The IDs that a new guest cannot have."""
@@ -92,10 +100,6 @@ class GuestFiles:
 
     def own_ids(self) -> list[int]:
         return list(self._own_ids())
-
-    def _scan_own_ids(self) -> list[int]:
-        guests = self._store.tree.guests.items()
-        return sorted(guest_id for guest_id, guest in guests if guest.node == self._node and guest.kind in KINDS)
 
     def is_here(self, guest_id: int) -> bool:
         guest = self._store.tree.guests.get(guest_id)
@@ -106,21 +110,23 @@ class GuestFiles:
         return self._store.tree.find(f"{TEMPORARY}/{guest_id}") is not None
 
     def containing(self, text: str, *, own_only: bool = True) -> list[int]:
-        """The guests whose config file contains the lower-case `text` in any case. No file is parsed."""
-        tree, wanted = self._store.tree, text.encode()
-        ids = self._own_ids() if own_only else self.ids()
-        return [each for each in ids if wanted in (tree.entries[tree.guests[each].inode].data or b"").lower()]
+        """The guests whose config file contains `text` in any letter case.
 
-    def adopted(self, kind: Kind = Kind.MACHINE) -> dict[int, str]:
+        This is the one pass over all configs that a request about one guest may make. It runs no Python code for
+        each guest, and takes a fraction of a millisecond for thousands."""
+        texts = self._texts()
+        found = compress(texts, map(contains, texts.values(), repeat(text.lower())))
+        return [each for each in found if not own_only or self.is_here(each)]
+
+    def adopted(self, kind: Kind = Kind.MACHINE) -> Mapping[int, str]:
         """The libvirt UUID or LXC name of each adopted guest in the cluster."""
-        return self._adopted()[kind]
+        return self._adopted[kind]()
 
-    def _scan_adopted(self) -> dict[Kind, dict[int, str]]:
-        adopted: dict[Kind, dict[int, str]] = {kind: {} for kind in Kind}
-        for found in map(self.find, self.containing(f"[special:{adoption.SECTION}]", own_only=False)):
-            if note := found.config.special.get(adoption.SECTION):
-                adopted[found.kind][found.guest_id] = note.get(adoption.UUID) or note.get(adoption.LXC_NAME, "")
-        return adopted
+    def _adopted_as(self, kind: Kind, guest_id: int) -> str | None:
+        if self.kind(guest_id) is not kind or f"[special:{adoption.SECTION}]" not in self._texts()[guest_id]:
+            return None
+        note = self.find(guest_id).config.special.get(adoption.SECTION)
+        return note.get(adoption.UUID) or note.get(adoption.LXC_NAME, "") if note else None
 
     def all_adopted(self) -> set[int]:
         return {guest_id for kind in Kind for guest_id in self.adopted(kind)}
@@ -174,9 +180,11 @@ class GuestFiles:
         """The file that defines custom CPU models."""
         return self._store.tree.read("virtual-guest/cpu-models.conf") or b""
 
-    def find(self, guest_id: int) -> Found:
-        """Raises NotFound with the text that API clients match."""
+    def find(self, guest_id: int, type_: str = "") -> Found:
+        """Raises NotFound with the text that API clients match, also for a guest that is not of the given type."""
         node, kind, path, data = self._read(guest_id)
+        if (wanted := KINDS.get(type_, kind)) is not kind:
+            raise NotFound(f"Configuration file '{path_of(node, wanted, guest_id)}' does not exist")
         digest = file_digest = digest_of(data)
         if _has_plain_password(data):
             # The file's digest would confirm a guessed password. The version reveals a change of the password alone.
@@ -320,6 +328,11 @@ def _has_plain_password(data: bytes) -> bool:
     """In any section or comment. A hash needs no protection, because its salt is hidden with it."""
     is_mentioned = b"cipassword" in data.replace(b"\0", b"").lower()  # a quick test, also for UTF-16
     return is_mentioned and not all(map(cloud_init.is_hash, GUEST_SECRETS.values(data)))
+
+
+def searchable(data: bytes) -> str:
+    """A config in lower case, whatever its encoding."""
+    return read_text(data, CODE_PAGE).text.lower()
 
 
 def path_of(node: str, kind: Kind, guest_id: int) -> str:

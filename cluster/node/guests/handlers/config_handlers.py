@@ -38,7 +38,7 @@ class ConfigHandlers:
 
     @handles(requests.GuestConfig, permissions.read_config)
     async def get(self, request: requests.GuestConfig) -> requests.StoredConfig:
-        found = self.files.find(request.vmid)
+        found = self.files.find(request.vmid, request.type)
         config = requests.StoredConfig(
             type=found.kind.value,
             node=found.node,
@@ -54,7 +54,7 @@ class ConfigHandlers:
 
     @handles(requests.ChangeGuest, permissions.change)
     async def change(self, request: requests.ChangeGuest) -> requests.ConfigChanged:
-        before = self.files.find(request.vmid).config.main
+        before = self.files.find(request.vmid, request.type).config.main
         result = await self._change(request)
         keys = [key for key, value in request.set.items() if before.get(key) != value]
         keys += [*(key for key in request.delete if key in before), *request.revert]

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass, replace
-from functools import partial
+from itertools import chain
 from typing import cast
 
-from cluster.access.names import ROOT
 from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
 from cluster.guests.keys import Kind
 from cluster.node.access import require
-from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
 from cluster.node.availability.report import Report
 from cluster.node.dispatch import handles
@@ -21,6 +19,7 @@ from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.status import listing
 from cluster.node.guests.status.details import VmDetails, pressure
 from cluster.node.guests.status.inventory import Inventory, visible
+from cluster.node.guests.status.rows import GuestRows
 from cluster.node.guests.status.usage_history import UsageHistory
 from cluster.node.guests.status.watch import GuestWatch
 from cluster.node.metrics.archive import FRAMES
@@ -37,44 +36,35 @@ class GuestStatusHandlers:
     publisher: Publisher
     board: Board
     ha: Report
-    directory: Directory
+    rows: GuestRows
     rights: Rights
     start_rule: StartRule
     details: VmDetails
 
     @handles(requests.Guests, require.active_user)
     async def list_guests(self, request: requests.Guests) -> list[requests.GuestStatus]:
-        state, now_s, rows = self.publisher.state, time.time(), []
+        state, rows = self.publisher.state, []
         nodes = {each.name: each for each in state.nodes} if state is not None else {}
         if own := nodes.get(self.files.node):  # the published state may lag behind a task that has just ended
             nodes[own.name] = replace(own, machines=self.watcher.states())
-        pools = {
-            guest: name
-            for name, pool in self.directory.users().pools.items()
-            if self.rights.may(request.user, f"/pool/{name}", "Pool.Audit")
-            for guest in pool.guests
-        }
-        for guest_id, (node, kind) in self.files.ids().items():
-            if not self.rights.may(request.user, f"/vms/{guest_id}", "VM.Audit"):
+        held, pools_of, ha_state = self.rights.of(request.user), self.rights.pools(), self.ha.guest_states()
+        for row in self.rows.select(nodes, time.time(), request.vmid, request.node, request.type):
+            path = f"/vms/{row['vmid']}"
+            if "VM.Audit" not in held(path):
                 continue
-            row = listing.row(guest_id, nodes.get(node), kind, self.files.settings(guest_id), now_s)
-            row["node"] = node
-            if pool_name := pools.get(str(guest_id)):
-                row["pool"] = pool_name
-            if ha_state := self.ha.of_guest(guest_id).get("hastate"):
-                row["hastate"] = ha_state
-            if guest_id in self.files.adopted(kind):
-                row["adopted"] = 1
+            for pool in pools_of.get(path, ()):
+                if "Pool.Audit" in held(f"/pool/{pool}"):
+                    row = row | {"pool": pool}
+            if hastate := ha_state(row["vmid"]):
+                row = row | {"hastate": hastate}
             rows.append(row)
         return rows
 
     @handles(requests.VmStatusDetails, require.active_user)
     async def list_details(self, request: requests.VmStatusDetails) -> list[requests.VmDetailsRow]:
-        states = {
-            each.guest_id: each
-            for each in self.watcher.states()
-            if request.vmid in (0, each.guest_id) and self.rights.may(request.user, f"/vms/{each.guest_id}", "VM.Audit")
-        }
+        selected = filter(None, [self.watcher.state(request.vmid)]) if request.vmid else self.watcher.states()
+        held = self.rights.of(request.user)
+        states = {each.guest_id: each for each in selected if "VM.Audit" in held(f"/vms/{each.guest_id}")}
         vms, containers = (
             {guest_id: state.pid for guest_id, state in states.items() if self.files.kind(guest_id) is kind}
             for kind in (Kind.MACHINE, Kind.CONTAINER)
@@ -90,7 +80,7 @@ class GuestStatusHandlers:
 
     @handles(requests.StartableGuests, require.active_user)
     async def list_startable(self, request: requests.StartableGuests) -> list[requests.GuestStatus]:
-        own = (row for row in await self.list_guests(requests.Guests(request.user)) if row["node"] == self.files.node)
+        own = await self.list_guests(requests.Guests(request.user, node=self.files.node))
         stopped = (row for row in own if row["status"] == "stopped" and not row["template"] and not row.get("lock"))
         return [row for row in stopped if not self.start_rule.refusal(row["vmid"])]
 
@@ -99,11 +89,8 @@ class GuestStatusHandlers:
         rows = self.inventory.one(request.vmid, time.time()) if request.vmid else self.inventory.all(time.time())
         if request.node:
             rows = [row for row in rows if row["node"] == request.node]
-        reported = {vmid: found for card in self.board.cards.values() for vmid, found in card.guest_addresses}
-        if request.user == ROOT:  # has the same privileges on every path
-            held = self.rights.held(ROOT, "/")
-            return visible(rows, reported, lambda _path: held)
-        return visible(rows, reported, partial(self.rights.held, request.user))
+        reported = dict(chain.from_iterable(card.guest_addresses for card in self.board.cards.values()))
+        return visible(rows, reported, self.rights.of(request.user))
 
     @handles(requests.GuestUsage, require.on_guest("VM.Audit"))
     async def get_usage(self, request: requests.GuestUsage) -> list[dict[str, float]]:

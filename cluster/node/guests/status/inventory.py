@@ -38,7 +38,7 @@ class Inventory:
 
     def one(self, guest_id: int, now_s: float) -> list[InventoryRow]:
         """Empty if there is no such guest."""
-        return self._build(self._jobs.guests(lambda each, _node: each == guest_id, with_temporary=True), now_s)
+        return self._build(self._jobs.guests(only=guest_id, with_temporary=True), now_s)
 
     def _build(self, guests: list[coverage.Guest], now_s: float) -> list[InventoryRow]:
         if (style := self._files.tag_style()) != self._tag_style:

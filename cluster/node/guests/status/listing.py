@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from cluster.control.guest_requests import GuestStatus
 from cluster.formats.bounds import MIB_MAX, is_whole
 from cluster.guests import creation
@@ -13,44 +15,63 @@ from cluster.guests.properties import parse_properties
 from cluster.model import MachineState, NodeState
 
 SHARES = 1000
+_KNOWN_WHILE_OFFLINE = {"vmid", "type", "node", "template", "name", "lock", "tags", "adopted"}
 
 
-def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s: float) -> GuestStatus:
-    status = GuestStatus(
+def stopped_row(guest_id: int, node: str, kind: Kind, values: Values) -> GuestStatus:
+    """`cpus` is 0 for a container without a limit."""
+    cpus, memory = cores_and_memory(values)
+    row = GuestStatus(
         vmid=guest_id,
         type=kind.value,
-        node=node.name if node else "",
+        node=node,
         template=int(values.get("template") == "1"),
         name=name_of(guest_id, kind, values),
-        status="unknown",
+        status="stopped",
+        qmpstatus="stopped",
+        cpus=_container_cpus(values) if kind is Kind.CONTAINER else cpus,
+        maxmem=memory,
+        maxdisk=boot_disk_size(values),
+        cpu=0.0,
+        disk=0,
+        mem=0,
+        memhost=0,
+        uptime=0,
+        diskread=0,
+        diskwrite=0,
+        netin=0,
+        netout=0,
     )
     for key in ("lock", "tags"):
         if values.get(key):
-            status[key] = values[key]
-    if node is None or not (node.online or node.local):
-        return status
-    cpus, memory = cores_and_memory(values)
-    state = next((each for each in node.machines if each.guest_id == guest_id), MachineState(0, "stopped", now_s))
-    is_running = state.run != "stopped"
-    if state.pid:
-        status["pid"] = state.pid
+            row[key] = values[key]
     if kind is Kind.CONTAINER:
-        status["swap"] = state.swap
-        status["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
-        cpus = _container_cpus(values) or (int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
-    elif minimum := whole(values.get("balloon"), 0):
-        status["balloon_min"], status["shares"] = minimum << 20, whole(values.get("shares"), SHARES)
-    if kind is Kind.MACHINE and any(f"serial{index}" in values for index in range(4)):
-        status["serial"] = 1
-    return status | {
+        row["swap"], row["maxswap"] = 0, whole(values.get("swap"), SWAP_MIB) << 20
+        return row
+    if minimum := whole(values.get("balloon"), 0):
+        row["balloon_min"], row["shares"] = minimum << 20, whole(values.get("shares"), SHARES)
+    if any(f"serial{index}" in values for index in range(4)):
+        row["serial"] = 1
+    return row
+
+
+def current_row(stopped: GuestStatus, node: NodeState | None, state: MachineState | None, now_s: float) -> GuestStatus:
+    """The result may be `stopped` itself."""
+    if node is None or not (node.online or node.local):
+        known = {key: value for key, value in stopped.items() if key in _KNOWN_WHILE_OFFLINE}
+        return cast(GuestStatus, known | {"status": "unknown"})
+    row, is_container = stopped, "swap" in stopped
+    if is_container and not row["cpus"]:
+        row = row | {"cpus": int(node.sample.values.get("maxcpu", 1)) if node.sample else 1}
+    if state is None:
+        return row
+    is_running = state.run != "stopped"
+    row = row | {
         "status": "running" if is_running else "stopped",
         "qmpstatus": state.run,
-        "cpus": cpus,
-        "cpu": round(state.cpu_cores / cpus, 4) if cpus else 0,
-        "maxmem": memory,
-        "maxdisk": boot_disk_size(values),
+        "cpu": round(state.cpu_cores / row["cpus"], 4) if row["cpus"] else 0,
         "disk": state.root_used,
-        "mem": (state.memory or min(state.memory_host, memory)) if is_running else 0,
+        "mem": (state.memory or min(state.memory_host, row["maxmem"])) if is_running else 0,
         "memhost": state.memory_host,
         "uptime": int(now_s - state.since_s) if is_running else 0,
         "diskread": state.disk_read,
@@ -58,6 +79,11 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
         "netin": state.net_in,
         "netout": state.net_out,
     }
+    if state.pid:
+        row["pid"] = state.pid
+    if is_container:
+        row["swap"] = state.swap
+    return row
 
 
 def _container_cpus(values: Values) -> int:

@@ -14,6 +14,7 @@ from cluster.hypervisor.base import Abilities, Hypervisor, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.model import FileSystem, MachineState, Unmet
+from cluster.node.status.guest_states import by_id
 from cluster.node.status.messages import Machines
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 
@@ -25,6 +26,7 @@ class GuestWatch:
 
     def __init__(self, hypervisor: Hypervisor, containers: ContainerHost, publish: Callable[[Machines], None]) -> None:
         self._publish, self._latest = publish, [Machines(()), Machines(())]
+        self._states: tuple[MachineState, ...] = ()
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
         self._unsupported: tuple[int, ...] = ()
@@ -89,7 +91,7 @@ class GuestWatch:
 
     def memory_used(self, guest_id: int) -> int:
         """Host memory in bytes; 0 until it is measured."""
-        return next((each.memory_host for each in self.states() if each.guest_id == guest_id), 0)
+        return state.memory_host if (state := self.state(guest_id)) else 0
 
     def balloons(self) -> Mapping[int, int]:
         """The memory that each VM's balloon leaves to it, in bytes; 0 if unknown."""
@@ -101,10 +103,16 @@ class GuestWatch:
                 group.create_task(each.watch())
 
     def states(self) -> tuple[MachineState, ...]:
-        return self._latest[0].machines + self._latest[1].machines
+        """In ID order."""
+        return self._states
+
+    def state(self, guest_id: int) -> MachineState | None:
+        """None for a guest that does not run here."""
+        return self._watches[0].states.get(guest_id) or self._watches[1].states.get(guest_id)
 
     def _on_event(self, which: int, states: Machines) -> None:
         before, self._latest[which] = self._latest[which], states
+        self._states = by_id(self._latest[0].machines + self._latest[1].machines)
         if not which or before.machines or states.machines:
             self.tell()
 
@@ -112,7 +120,7 @@ class GuestWatch:
 class MachineWatch:
     def __init__(self, hypervisor: Hypervisor | ContainerHost, publish: Callable[[Machines], None]) -> None:
         self._hypervisor, self._publish = hypervisor, publish
-        self._states: dict[int, MachineState] = {}
+        self.states: dict[int, MachineState] = {}
         self._before: dict[int, tuple[float, int]] = {}  # time and CPU time
         self._changed: set[int] = set()  # guests with an event since the last measurement began
         self.abilities = Abilities(kvm=True)  # no problem until the first check
@@ -123,17 +131,17 @@ class MachineWatch:
     def tell(self) -> None:
         problem = self.abilities.problem
         emulated, simulated = not problem and not self.abilities.kvm, self.abilities.simulated
-        self._publish(Machines(tuple(self._states.values()), problem, emulated=emulated, simulated=simulated))
+        self._publish(Machines(tuple(self.states.values()), problem, emulated=emulated, simulated=simulated))
 
     def _on_event(self, happening: RunEvent) -> None:
         """Published at once: a measurement waits for every QEMU process."""
         guest_id, run = happening.guest_id, happening.run
         if run is Run.STOPPED:
-            self._states.pop(guest_id, None)
+            self.states.pop(guest_id, None)
             self._before.pop(guest_id, None)
         else:
-            known = self._states.get(guest_id) or MachineState(guest_id, run.value, time.time())
-            self._states[guest_id] = replace(known, run=run.value, pid=happening.pid or known.pid)
+            known = self.states.get(guest_id) or MachineState(guest_id, run.value, time.time())
+            self.states[guest_id] = replace(known, run=run.value, pid=happening.pid or known.pid)
         self._changed.add(guest_id)
         self.tell()
 
@@ -154,14 +162,14 @@ class MachineWatch:
         except QuireError:
             return  # the next `abilities` call reports the reason
         self.balloons = {each.guest_id: each.balloon_size for each in usages}
-        newer = {guest_id: state for guest_id, state in self._states.items() if guest_id in self._changed}
+        newer = {guest_id: state for guest_id, state in self.states.items() if guest_id in self._changed}
         states = {each.guest_id: self._state(each, now_s) for each in usages if each.guest_id not in self._changed}
-        if states or self._states:
-            self._states = dict(sorted((states | newer).items()))
+        if states or self.states:
+            self.states = dict(sorted((states | newer).items()))
             self.tell()
 
     def _state(self, usage: Usage, now_s: float) -> MachineState:
-        known = self._states.get(usage.guest_id) or MachineState(usage.guest_id, usage.run.value, now_s)
+        known = self.states.get(usage.guest_id) or MachineState(usage.guest_id, usage.run.value, now_s)
         before_s, before_ns = self._before.get(usage.guest_id, (now_s, usage.cpu_ns))
         self._before[usage.guest_id] = (now_s, usage.cpu_ns)
         passed_s = now_s - before_s

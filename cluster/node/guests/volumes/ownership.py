@@ -22,7 +22,7 @@ from cluster.guests.ownership import Reference
 from cluster.guests.volume_ids import file_of
 from cluster.message import Message
 from cluster.node.guests.config import trash
-from cluster.node.guests.config.files import GuestFiles, Store, path_of
+from cluster.node.guests.config.files import GuestFiles, Store, path_of, searchable
 from cluster.storage import names
 from cluster.storage.definition import Storage
 
@@ -83,8 +83,7 @@ class Ownership:
         """Those of this node's volumes that were renamed for the trash, and that no other guest refers to."""
         if not (paths := self.paths(filter(trash_names.is_marked, volumes))):
             return set()
-        mark, tree = trash_names.MARK.encode(), self.store.tree
-        configs = [each for each in self._configs() if mark in (tree.read(each[3] or path_of(*each[:3])) or b"")]
+        configs = list(self._configs(trash_names.MARK))
         deleted, existing = ([each for each in configs if bool(each[3]) is wanted] for wanted in (True, False))
         hidden = self._used_by(deleted) - self._used_by(existing)
         return {volume for volume, path in paths.items() if path in hidden}
@@ -93,11 +92,9 @@ class Ownership:
         storages = {each.name: each for each in self.storages()}
         path, is_shared = _locate(volume, storages)
         name = os.path.basename(path)
-        file, found = name.encode(errors="replace"), []
-        for node, kind, guest_id, entry in self._configs():
+        found = []
+        for node, kind, guest_id, entry in self._configs(name):
             data = self.store.tree.read(entry or path_of(node, kind, guest_id)) or b""
-            if file not in data:  # parsing every config of a large cluster would block the daemon
-                continue
             is_here = node == self._files.node or is_shared or (everywhere and not entry)
             candidates = [each for each in _extract(references, data, kind, guest_id, entry) if name in each.volume]
             places = {each: _locate(each, storages) for each in {one.volume for one in candidates}}
@@ -134,7 +131,8 @@ class Ownership:
         """The files that this ID's config and trash entries name, even if they are missing. A new volume of such a
         name would be attached twice, or deleted by a resumed purge."""
         tree, volumes = self.store.tree, set[str]()
-        for node, kind, its_id, entry in self._configs():
+        own = [(*place, guest_id, "")] if (place := self._files.ids().get(guest_id)) else []
+        for node, kind, its_id, entry in (*own, *self._trashed()):
             if its_id == guest_id:
                 config = parse(tree.read(entry or path_of(node, kind, its_id)) or b"", kind)
                 volumes |= {
@@ -222,21 +220,21 @@ class Ownership:
         return owners[0] if owners and not is_used else None
 
     def _guests_in_snapshot_operation(self) -> set[int]:
-        found, key = set(), unfinished.SNAPSHOT.encode()
-        for node, kind, guest_id, entry in self._configs():
-            data = b"" if entry else self.store.tree.read(path_of(node, kind, guest_id)) or b""
-            if key in data and unfinished.get(parse(data, kind), unfinished.SNAPSHOT):
-                found.add(guest_id)
-        return found
+        candidates = self._files.containing(unfinished.SNAPSHOT, own_only=False)
+        return {each for each in candidates if unfinished.get(self._files.find(each).config, unfinished.SNAPSHOT)}
 
     def _first_user(self, volume: str, among: set[int]) -> int | None:
         references = self.references(volume) if among else []
         return min(among & {each.guest_id for each in references if not (each.trash or each.as_base)}, default=None)
 
-    def _configs(self) -> Iterator[tuple[str, Kind, int, str]]:
-        """Node, kind, ID and trash path of every guest and trash entry in the cluster."""
-        for guest_id, (node, kind) in self._files.ids().items():
-            yield node, kind, guest_id, ""
+    def _configs(self, text: str = "") -> Iterator[tuple[str, Kind, int, str]]:
+        """Node, kind, ID and trash path of the cluster's guests and trash entries whose config contains `text`."""
+        places, wanted = self._files.ids(), text.lower()
+        for guest_id in self._files.containing(text, own_only=False):
+            yield *places[guest_id], guest_id, ""
+        yield from (each for each in self._trashed() if wanted in searchable(self.store.tree.read(each[3]) or b""))
+
+    def _trashed(self) -> Iterator[tuple[str, Kind, int, str]]:
         for folder in self.store.tree.listing("nodes") or ():
             for entry in trash.entries(self.store.tree, folder.name):
                 yield folder.name, entry.kind, entry.guest_id, entry.path

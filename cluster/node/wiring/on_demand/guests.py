@@ -50,7 +50,7 @@ def build_handlers(node: Services) -> list[object]:
             node.publisher,
             node.board,
             ha,
-            node.access.directory,
+            guests.rows,
             rights,
             guests.start_rule,
             VmDetails(guests.hypervisor),

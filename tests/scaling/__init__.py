@@ -1,0 +1,1 @@
+"""Counts the work of every endpoint and page at two cluster sizes."""
