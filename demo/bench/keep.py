@@ -1,7 +1,6 @@
 """Backups of a running machine beside `qemu-img convert` and restic on the same file system: `script/bench keep`.
 
-Each time lasts until the bytes are on disk. The lab's guest cannot time its writes, so they are given to its disk by
-QEMU's monitor, and QEMU's own counters say how long each took.
+Each time lasts until the bytes are on disk.
 """
 
 from __future__ import annotations
@@ -16,17 +15,14 @@ from typing import Any
 
 from cluster.control.blocking import BlockingClient
 from demo import backups
-from demo.bench import monitors
 from demo.bench.ui import Line, Readings
 from demo.machines import LOCAL, Machine, furnish
 from demo.noise import noise
 from demo.visitor import Visit, Visited, visit
 
-DISK_GIB, DATA_MIB, PLACES, ROUNDS, WRITES = 10, 2048, 80, 3, 1000
-WRITE_PAUSE_S = 0.002
+DISK_GIB, DATA_MIB, PLACES, ROUNDS = 10, 2048, 80, 3
 CHANGE_KIB = DATA_MIB * 1024 // 100 // PLACES
 DISK = f"{LOCAL}/images/100/vm-100-disk-1.qcow2"
-BOUNDS_NS = [round(20_000 * 1.15**step) for step in range(90)]
 
 
 def run_keep(first_address: str) -> list[Line]:
@@ -41,8 +37,7 @@ def run_keep(first_address: str) -> list[Line]:
     return [Line(*each[:4], during.foreign_share, each[4], at_least=not number) for number, each in enumerate(read)]
 
 
-def _readings(here: Visit) -> Readings:
-    node, chance = here.first, random.Random(1)
+def vm_with_data(node: Visited) -> Machine:
     machine = Machine(node, 100).create(start=0, scsi1=f"local:{DISK_GIB},format=qcow2")
     noise_file = f"{LOCAL}/noise"
     _sh(
@@ -51,6 +46,12 @@ def _readings(here: Visit) -> Readings:
     )
     _sh(node, f"rm {noise_file}")
     machine.do("status/start")
+    return machine
+
+
+def _readings(here: Visit) -> Readings:
+    node, chance = here.first, random.Random(1)
+    machine = vm_with_data(node)
 
     def change() -> None:
         places = chance.sample(range(DATA_MIB), PLACES)
@@ -71,11 +72,6 @@ def _readings(here: Visit) -> Readings:
     plain_s, first_s, second_s = map(statistics.median, zip(*rounds, strict=True))
     yield "full backup, rate beside qemu-img", plain_s / first_s, "×", 0.8, f"{first_s:.2f} s and {plain_s:.2f} s"
     yield "second backup, 1 % changed", 100 * second_s / first_s, "%", 10, f"{second_s:.2f} s"
-
-    alone_ms, beside_ms = map(
-        statistics.median, zip(*(_latencies_ms(machine, chance) for _ in range(ROUNDS)), strict=True)
-    )
-    yield "guest's writes meanwhile, p99", beside_ms / alone_ms, "×", 3, f"{beside_ms:.2f} ms and {alone_ms:.2f} ms"
 
     vault = {"path": f"{LOCAL}/vault", "restic-repository": f"{LOCAL}/repository", "password": "for the bench"}
     node.post("/storage", storage="vault", type="dir", content="backup", **vault)
@@ -106,31 +102,6 @@ def _has_ended(node: Visited, upid: str) -> bool:
 def _remove_backups(machine: Machine) -> None:
     for volume in backups.backups_of(machine):
         machine.done(machine.node.delete(f"/nodes/{machine.node.name}/storage/local/content/{volume}"))
-
-
-def _latencies_ms(machine: Machine, chance: random.Random) -> tuple[float, float]:
-    """Without a backup, and during one."""
-    _sh(machine.node, "sync")
-    with monitors.of_vm(machine) as monitor:
-        alone_ms = _p99_ms(monitor, chance, lambda done: done >= WRITES)
-        upid = backups.begin(machine)
-        beside_ms = _p99_ms(monitor, chance, lambda done: done % 50 == 0 and _has_ended(machine.node, upid))
-    machine.done(upid)
-    _remove_backups(machine)
-    return alone_ms, beside_ms
-
-
-def _p99_ms(monitor: monitors.Monitor, chance: random.Random, is_enough: Callable[[int], bool]) -> float:
-    """Of random 4 KiB writes, one at a time. `aio_flush` would also wait for the backup's requests, and delay them."""
-    monitor.execute("block-latency-histogram-set", {"id": monitors.DISK, "boundaries": BOUNDS_NS})
-    bins = [0]
-    while not is_enough(done := sum(bins)):
-        monitor.io(f"aio_write -q {chance.randrange(DATA_MIB << 8) << 12} 4k")
-        while sum(bins) == done:
-            time.sleep(WRITE_PAUSE_S)
-            bins = monitor.counters()["wr_latency_histogram"]["bins"]
-    step = next(step for step in range(len(bins)) if sum(bins[: step + 1]) >= 0.99 * sum(bins))
-    return BOUNDS_NS[min(step, len(BOUNDS_NS) - 1)] / 1e6
 
 
 def _sh(node: Visited, script: str) -> str:

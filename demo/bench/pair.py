@@ -1,4 +1,4 @@
-"""A node of a simulated cluster as two processes, its daemon and its pages, to see what each of them costs."""
+"""A node as two processes, its daemon and its pages, to see what each of them costs."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,24 +34,34 @@ class Pair:
         return used_ticks(self.web) / TICKS_PER_S
 
 
+def pair(count: int, links: int, address: str, *, stable: bool = False) -> contextlib.AbstractContextManager[Pair]:
+    """The first node of a simulated cluster."""
+    size = ("--simulated", str(count), "--simulated-links", str(links))
+    return services(address, ("--engine", "simulated", *size, *(["--simulated-stable"] if stable else [])))
+
+
 @contextlib.contextmanager
-def pair(count: int, links: int, address: str, port: int = 8006, *, stable: bool = False) -> Iterator[Pair]:
+def services(address: str, options: Sequence[str], *, root: Path = ROOT, redis: bool = False) -> Iterator[Pair]:
+    """`root` has the code to run."""
     state = Path(tempfile.mkdtemp(prefix="quire-u"))
     tag = f"QUIRE_BENCH={state}"
     (state / "hash").write_text(prepare_hash(PASSWORD) + "\n")
     environ = {name: value for name, value in os.environ.items() if not name.startswith("QUIRE_")}
     environ |= {"QUIRE_BENCH": str(state), "QUIRE_STATE": str(state), "QUIRE_NAME": "alpha", "QUIRE_ADDRESS": address}
-    environ |= {"QUIRE_PASSWORD_HASH_FILE": str(state / "hash"), "QUIRE_PORT": str(port)}
+    environ |= {"QUIRE_PASSWORD_HASH_FILE": str(state / "hash")}
 
     def start(*words: str) -> int:
-        command = [sys.executable, str(ROOT / "manage.py"), *words]
+        command = [sys.executable, str(root / "manage.py"), *words]
         return subprocess.Popen(command, env=environ, stderr=subprocess.DEVNULL).pid
 
     try:
-        size = ("--simulated", str(count), "--simulated-links", str(links))
-        daemon = start("runnode", "--engine", "simulated", *size, *(["--simulated-stable"] if stable else []))
+        if redis:
+            server = ["redis-server", str(ROOT / "datacenter/web/redis.conf"), "--unixsocket", f"{state}/redis.sock"]
+            subprocess.Popen(server, cwd=state, env=environ, stdout=subprocess.DEVNULL)
+            environ["QUIRE_REDIS_URL"] = f"unix://{state}/redis.sock"
+        daemon = start("runnode", *options)
         web = start("runweb")
-        url = f"https://{address}:{port}"
+        url = f"https://{address}:8006"
         eventually("the pages answer", lambda: answers(url), STARTED_S)
         socket = str(state / "control.sock")
         node = Visited("alpha", url, socket, [], daemon, [], "root@pam", PASSWORD)
