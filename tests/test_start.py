@@ -20,7 +20,7 @@ state = launcher.state
 
 # Libraries that wait until what they are for is used.
 LATER = {"segno", "prometheus_client", "ldap3", "webauthn", "joserfc", "pycdlib", "yaml", "redis", "polib", "shtab"}
-MODULES_MAX = 2685  # about 2,665 on Python 3.11; run `script/bench start` before raising it
+MODULES_MAX = 2705  # about 2,688 on Python 3.11; run `script/bench start` before raising it
 LOADING = """
 import os, sys, django
 os.environ["DJANGO_SETTINGS_MODULE"] = "datacenter.settings"

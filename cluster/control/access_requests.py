@@ -108,7 +108,7 @@ class CheckToken(Request[Identity], tag="access.check-token"):
     token: Secret
 
 
-class HeldRights(Request[Privileges], tag="access.held"):
+class HeldRights(Request[Privileges], tag="access.held", omit_defaults=True):
     """With `every_guest`, the privileges that hold on all guests, whatever `path` is."""
 
     user: str

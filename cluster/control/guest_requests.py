@@ -156,7 +156,7 @@ class UnmanagedGuest(TypedDict):
     obstacles: list[str]  # why it cannot be adopted
 
 
-class Guests(Request[list[GuestStatus]], tag="guests"):
+class Guests(Request[list[GuestStatus]], tag="guests", omit_defaults=True):
     """The guests that `user` may audit, in ID order. `vmid`, `node` and `type` narrow the list."""
 
     user: str = "root@pam"
@@ -186,7 +186,7 @@ class GuestInventory(Request[list[InventoryRow]], tag="guest.inventory"):
     node: str = ""
 
 
-class GuestConfig(Request[StoredConfig], tag="guest.config"):
+class GuestConfig(Request[StoredConfig], tag="guest.config", omit_defaults=True):
     """The current config, or that of `snapshot`. Passwords are masked."""
 
     vmid: int
@@ -231,7 +231,7 @@ class CreateGuest(Request[GuestCreated], tag="guest.create"):
     pool: str = ""
 
 
-class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
+class ChangeGuest(Request[ConfigChanged], tag="guest.change", omit_defaults=True):
     """Set, delete and revert keys. Raises Changed if `digest` is stale."""
 
     vmid: int

@@ -30,7 +30,7 @@ class Version(Request[NodeVersion], tag="version"):
     pass
 
 
-class Status(Request[Snapshot], tag="status"):
+class Status(Request[Snapshot], tag="status", omit_defaults=True):
     """The nodes' `machines` have the state of the guest `states_of`, or of `EVERY_GUEST`. By default they are empty."""
 
     states_of: int | None = None
