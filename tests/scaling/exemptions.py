@@ -28,6 +28,7 @@ ABOUT_ALL = {
         "/cluster/(network-test|network-rollout|firewall/reach)|/network-status",
         f"(POST|PUT|DELETE) {_NODE}/(network|bridges)",
     ),
+    "they show the recent changes, one of which added all the guests": ("^/datacenter/config(/shown)?$",),
     "they simulate a failure for every running guest": ("/what-if",),
     "they consist of many of the other calls": ("POST /cluster/acceptance-test$",),
     "their work depends on how long the test has taken": (
